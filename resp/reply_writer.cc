@@ -116,6 +116,12 @@ void ReplyWriter::integer(int64_t value) {
 
 void ReplyWriter::bulk(std::string_view bytes) {
   const size_t size = bytes.size();
+  if (counts_strings_) [[unlikely]] {
+    constexpr size_t kFramingBytes = 8;
+    counted_bytes_ += size + kFramingBytes;
+    has_room(counted_bytes_);
+    return;
+  }
   if (!has_room(size)) return;
   if (++strings_ % kStringsPerEstimate == 0) grow_for_announced();
   if (size <= kSmallBulkBytes) {

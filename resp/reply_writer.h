@@ -35,6 +35,11 @@ class ReplyWriter {
     buffer_bytes_max_ = std::max(buffer_bytes_max_, out_.size() + bytes);
   }
 
+  // For a reply whose size alone matters: from now on, bulk() counts its text instead of copying
+  // it.
+  void count_strings() { counts_strings_ = true; }
+  size_t counted_bytes() const { return counted_bytes_; }
+
   void ok() { out_.append("+OK\r\n"); }
   // `text` must not contain CR or LF.
   void simple(std::string_view text);
@@ -82,6 +87,8 @@ class ReplyWriter {
   const Protocol protocol_;
   size_t buffer_bytes_max_;
   bool incomplete_ = false;
+  bool counts_strings_ = false;
+  size_t counted_bytes_ = 0;
   size_t announced_ = 0;  // elements, by all headers so far
   size_t strings_ = 0;    // that were written
 };
