@@ -251,7 +251,12 @@ void RaftStage::handle(NotInstalled& message) {
 }
 
 void RaftStage::handle(Checked& message) {
-  if (core_.role() == raft::Role::kLeader) {
+  const bool leads = core_.role() == raft::Role::kLeader;
+  if (message.is_busy) {
+    if (leads) return administration_.reported(core_.leader(), busy_report(message.index));
+    return peers_.send(core_.leader(), peer::Request{0, busy_report(message.index)});
+  }
+  if (leads) {
     return administration_.checked_here(message.index, message.hash, std::move(message.next));
   }
   peers_.send(core_.leader(), peer::Request{0, check_report(message.index, message.hash)});

@@ -109,6 +109,7 @@ class RaftStage final : public Stage {
     raft::Index index;
     uint64_t hash = 0;
     std::string next;
+    bool is_busy = false;  // with a checkpoint, so there is no hash
   };
   struct SnapshotSent {
     raft::NodeId peer;

@@ -34,6 +34,10 @@ std::string removed_before(raft::NodeId id) {
       id);
 }
 
+AdminWords busy_report(raft::Index index) {
+  return {"check-later", fmt::format("{}", index)};
+}
+
 AdminWords check_report(raft::Index index, uint64_t hash) {
   return {"checked", fmt::format("{}", index), std::to_string(hash)};
 }
@@ -94,6 +98,9 @@ void Administration::reported(raft::NodeId from, const AdminWords& report) {
   levels_.hear(from, report, core_.configuration());
   if (report.size() == 3 && report[0] == "disk-use") {
     disks_[from] = {parse(report[1]), parse(report[2])};
+  }
+  if (report.size() == 2 && report[0] == "check-later") {
+    check_.excuse(from, raft::Index(parse(report[1])));
   }
   if (report.size() != 3 || report[0] != "checked") return;
   check_.reported(from, raft::Index(parse(report[1])), parse(report[2]));

@@ -38,6 +38,8 @@ std::string removed_before(raft::NodeId id);
 
 // The note that tells the leader the hash of this node's state at a check.
 AdminWords check_report(raft::Index index, uint64_t hash);
+// The same if this node cannot take part, because of a checkpoint.
+AdminWords busy_report(raft::Index index);
 
 class Administration {
  public:

@@ -17,9 +17,12 @@ namespace {
 constexpr uint64_t kComparedBytes = 1 << 20;
 // Pause between slices, so that comparing much data takes hours instead of keeping all disks busy.
 constexpr uint64_t kPauseTicks = 10;
-// How long to wait for answers. A member that is busy with a checkpoint does not answer.
+// How long to wait for answers. A member of version 1.0 does not answer during a checkpoint.
 constexpr uint64_t kAnswerTicks = 200;
 constexpr uint32_t kSilencesMax = 5;
+// A busy member is asked again after this time, for up to 40 seconds.
+constexpr uint64_t kExcusedTicks = 20;
+constexpr uint32_t kExcusesMax = 200;
 // Delay after an election, or after a member was linked again. By then the members answer.
 constexpr uint64_t kSoonTicks = 200;
 
@@ -74,6 +77,12 @@ uint64_t StateCheck::request() {
 void StateCheck::reported(raft::NodeId member, raft::Index index, uint64_t hash) {
   if (pass_ && pass_->slice && pass_->slice->entry.index == index) {
     pass_->slice->hashes[member] = hash;
+  }
+}
+
+void StateCheck::excuse(raft::NodeId member, raft::Index index) {
+  if (pass_ && pass_->slice && pass_->slice->entry.index == index) {
+    pass_->slice->busy.push_back(member);
   }
 }
 
@@ -151,6 +160,14 @@ void StateCheck::look(uint64_t tick) {
   // This node proposed the check as the leader of an earlier term, so it may never be committed.
   if (pass_->slice->entry.term != core_.term()) return interrupt();
   std::vector<raft::NodeId> silent = awaited();
+  const auto is_busy = [this](raft::NodeId id) {
+    return raft::contains(pass_->slice->busy, id) && !raft::is_replica(core_.configuration(), id);
+  };
+  if (std::ranges::any_of(silent, is_busy) && pass_->excuses < kExcusesMax) {
+    ++pass_->excuses;
+    pass_->next_tick = tick + kExcusedTicks;
+    return pass_->slice.reset();
+  }
   if (!silent.empty() && tick < pass_->slice->deadline_tick) return;
   std::erase_if(silent,
                 [this](raft::NodeId id) { return raft::is_replica(core_.configuration(), id); });
@@ -192,7 +209,7 @@ void StateCheck::conclude(const Slice& slice) {
 void StateCheck::go_on(const Slice& slice) {
   Pass& pass = *pass_;
   pass.suspects.reset();
-  pass.silences = 0;
+  pass.silences = pass.excuses = 0;
   pass.sum = combine(pass.sum, slice.hashes.begin()->second);
   std::vector<raft::NodeId> members;
   for (const auto& [member, hash] : slice.hashes) {

@@ -50,6 +50,8 @@ class StateCheck {
   const Outcome& outcome() const { return outcome_; }
 
   void reported(raft::NodeId member, raft::Index index, uint64_t hash);
+  // The member is busy with a checkpoint, so the slice must be compared again.
+  void excuse(raft::NodeId member, raft::Index index);
   // The hash of this node's slice. The next slice begins at `next` (see state_hash.h).
   void reported_here(raft::Index index, uint64_t hash, std::string next);
   void advance(uint64_t tick, UnixMillis now);
@@ -63,6 +65,7 @@ class StateCheck {
     uint64_t deadline_tick = 0;
     StateHashes hashes = {};
     std::optional<std::string> next = {};
+    std::vector<raft::NodeId> busy = {};
   };
   struct Pass {
     uint64_t number = 0;
@@ -73,6 +76,7 @@ class StateCheck {
     // The members that differed when this slice was compared for the first time.
     std::optional<std::vector<raft::NodeId>> suspects = {};
     uint32_t silences = 0;  // how often a member did not answer for this slice
+    uint32_t excuses = 0;   // how often one was busy
     // The members that have answered for every slice so far, and the combined hash of those slices.
     std::optional<std::vector<raft::NodeId>> members = {};
     uint64_t sum = 0;
