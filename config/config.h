@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/eviction_policy.h"
 #include "base/instance_rule.h"
 #include "base/logger.h"
 #include "config/notify_flags.h"
@@ -209,6 +210,15 @@ struct Config {
     uint64_t max_batch = 1000;
   } expiry;
 
+  struct Cache {
+    EvictionPolicy policy = EvictionPolicy::kNone;
+    uint64_t max_bytes = 0;                // 0: no limit
+    std::vector<DatabaseLimit> databases;  // in ascending order
+    uint64_t samples = 5;
+    uint64_t lfu_log_factor = 10;
+    uint64_t lfu_decay_minutes = 1;  // 0: never
+  } cache;
+
   struct Watch {
     bool enabled = true;
     uint64_t event_queue_size = 100'000;    // events
@@ -289,7 +299,8 @@ struct Config {
     bool loads_truncated = true;
     bool daemonize = false;
     bool tls_replication = false;
-    uint64_t maxmemory = 0;
+    bool saves_nothing = false;          // at the start, both kinds of persistence were turned off
+    bool names_policy = false;           // at the start, maxmemory-policy was not noeviction
     bool names_users = false;            // with `user` or `aclfile`
     bool protects_default_user = false;  // their rules replace `requirepass`
     bool ignores_requirepass = false;    // for that reason, although it was given
@@ -299,12 +310,14 @@ struct Config {
     std::vector<std::pair<std::string, std::string>> renamed;
   } redis;
 
-  // Not options: whether the operator has set these, even if to their defaults (write_limits.h).
+  // Not options: whether the operator has set these, even if to their defaults.
   struct Given {
     bool max_command_bytes = false;
     bool max_value_bytes = false;
     bool max_steps = false;
     bool max_memory_bytes = false;
+    bool cache_policy = false;  // under this name
+    bool history_bytes = false;
   } given;
 
   // Not an option: secrets from files and the environment with what an editor has added to them.
@@ -322,6 +335,10 @@ std::string backup_folder_of(const Config& config);
 
 // Whether an option says that the node has, or will have, other members.
 bool wants_members(const Config& config);
+
+// Whether data without a history get one. Not if Redis' options say that the data are not meant to
+// last, unless watch.history.max_bytes is given.
+bool begins_history(const Config& config);
 
 // server.io_threads. By default, half of the cores besides the applier's, at most 8, and at most
 // one for each 256 MiB of the memory budget. An embedded node has one.

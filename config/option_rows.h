@@ -43,6 +43,7 @@ Value remembered_choice(const std::string& name, const std::string& initial,
 void add_announcements(Rows& rows);
 void add_audit(Rows& rows);
 void check_audit(const Config& config, std::vector<std::string>& errors);
+void add_cache(Rows& rows);
 void add_command_log(Rows& rows);
 void add_consul(Rows& rows);
 void add_dns(Rows& rows);

@@ -14,17 +14,6 @@ namespace kvorum::config {
 
 namespace {
 
-// Also notes that the option was set (Config::Given).
-Value noted(BoolField given, Value value) {
-  value.parse = [given, parse = value.parse](Config& config, std::string_view text) {
-    MaybeError error = parse(config, text);
-    if (!error) given(config) = true;
-    return error;
-  };
-  value.is_noted = true;
-  return value;
-}
-
 void add_listening(Rows& rows) {
   rows.push_back(
       {"server.bind", "bind", "bind", kAtStart, list(FIELD(server.bind)),
@@ -364,9 +353,11 @@ void add_watch(Rows& rows) {
                   "reads none. 0 disables this."});
   rows.push_back(
       {"watch.history.max_bytes", "watch.history.max_bytes", "", kAtRunTime,
-       bytes(FIELD(watch.history.max_bytes), 0, kTiB),
+       noted(FIELD(given.history_bytes), bytes(FIELD(watch.history.max_bytes), 0, kTiB)),
        "Maximum size of the history of changes, from which watches resume and slow watchers catch "
-       "up. 0 disables the history. The leader's setting applies to all nodes of a cluster."});
+       "up. 0 disables the history. The leader's setting applies to all nodes of a cluster. If "
+       "Redis' options turn persistence off or name an eviction policy, a new data folder keeps no "
+       "history unless this option is given."});
   rows.push_back({"watch.history.max_age", "watch.history.max_age", "", kAtRunTime,
                   number(FIELD(watch.history.max_age_s), 0, 31'536'000),
                   "Maximum age of changes in the history, in seconds. 0 means no limit. The "
@@ -445,6 +436,7 @@ Rows make_rows() {
   add_reads(rows);
   add_storage(rows);
   add_scripts(rows);
+  add_cache(rows);
   add_watch(rows);
   add_tracking(rows);
   add_diagnostics(rows);

@@ -13,13 +13,6 @@ namespace kvorum::config {
 
 namespace {
 
-constexpr int64_t kBudgetBytesMin = 64 * kMiB;
-
-Status check_choice(const Directive& directive, std::string_view choices) {
-  if (std::ranges::count(split_words(choices), to_lower(directive.text())) > 0) return ok();
-  return fail("must be one of {}", choices);
-}
-
 // Files
 
 // As in Redis, it must exist. A missing one is often a volume that is not mounted.
@@ -54,28 +47,6 @@ Status read_logfile(RedisReading& reading, const Directive& directive) {
   return reading.parse(directive, path == "/dev/stdout" || path == "/dev/stderr" ? "" : path);
 }
 
-// Limits
-
-Status read_maxmemory(RedisReading& reading, const Directive& directive) {
-  const std::optional<int64_t> wanted = parse_bytes(directive.text());
-  if (!wanted) return fail("must be a size such as 512mb, but is {}", quote(directive.text()));
-  const int64_t high = find_path("storage.cache_bytes")->value.high;
-  const int64_t budget = *wanted == 0 ? 0 : std::clamp(*wanted, kBudgetBytesMin, high);
-  Config& config = reading.config;
-  config.redis.maxmemory = config.storage.cache_bytes = static_cast<uint64_t>(budget);
-  if (budget == *wanted) return ok();
-  reading.warnings.push_back(
-      fmt::format("maxmemory is {} instead of {}: the nearest possible budget",
-                  format_bytes(config.redis.maxmemory), directive.text()));
-  return ok();
-}
-
-Status read_policy(RedisReading&, const Directive& directive) {
-  return check_choice(directive,
-                      "noeviction, allkeys-lru, allkeys-lfu, allkeys-lrm, allkeys-random, "
-                      "volatile-lru, volatile-lfu, volatile-lrm, volatile-random, volatile-ttl");
-}
-
 // Access
 
 Status read_user(RedisReading& reading, const Directive& directive) {
@@ -107,8 +78,6 @@ constexpr std::pair<std::string_view, decltype(Option::read_directive)> kDirecti
     {"dir", read_dir},
     {"include", read_include},
     {"logfile", read_logfile},
-    {"maxmemory", read_maxmemory},
-    {"maxmemory-policy", read_policy},
     {"user", read_user},
     {"rename-command", read_rename},
     {"loadmodule", refuse_module},
@@ -126,19 +95,8 @@ Option& row_named(Rows& rows, const std::string& name) {
   return found != rows.end() ? *found : rows.emplace_back(Option{"", name, "", kAtStart, {}, ""});
 }
 
-Value maxmemory_value() {
-  Value value = bytes(FIELD(redis.maxmemory), 0, kIntMax);
-  value.parse = [](Config& config, std::string_view text) -> MaybeError {
-    if (parse_bytes(text) == static_cast<int64_t>(config.redis.maxmemory)) return std::nullopt;
-    return ValueError{"the size at the start", "can't set immutable config"};
-  };
-  return value;
-}
-
 // What Redis' tools request with CONFIG.
 void add_redis_values(Rows& rows) {
-  rows.push_back({"", "maxmemory", "", kAtRunTime, maxmemory_value(), ""});
-  rows.push_back({"", "maxmemory-policy", "", kAtRunTime, fact("noeviction"), ""});
   row_named(rows, "dir").value.config_text = [](const Config& config) {
     return config.redis.dir.empty() ? config.node.data_dir : config.redis.dir;
   };

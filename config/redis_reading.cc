@@ -79,17 +79,10 @@ void settle_users(RedisReading& reading) {
 
 void settle_memory(RedisReading& reading) {
   Config& config = reading.config;
-  if (config.redis.maxmemory != 0) config.redis.maxmemory = config.storage.cache_bytes;
   if (const std::string share = reading.last("maxmemory-clients"); share.ends_with('%')) {
     const int64_t percent = parse_integer(share.substr(0, share.size() - 1)).value_or(0);
-    config.server.max_pending_bytes = config.redis.maxmemory / 100 * static_cast<uint64_t>(percent);
-  }
-  const std::string policy = to_lower(reading.last("maxmemory-policy"));
-  if (!policy.empty() && policy != "noeviction") {
-    reading.warnings.push_back(fmt::format(
-        "maxmemory-policy {} evicts nothing: keys are kept on disk until they expire or are "
-        "deleted. Give the keys of a cache a time to live",
-        policy));
+    const uint64_t budget = config.cache.max_bytes != 0 ? config.storage.cache_bytes : 0;
+    config.server.max_pending_bytes = budget / 100 * static_cast<uint64_t>(percent);
   }
 }
 
@@ -232,6 +225,8 @@ void RedisReading::finish(bool has_data_dir) {
   settle_peer_port(*this);
   settle_cluster(*this);
   settle_process(*this);
+  config.redis.saves_nothing =
+      !config.redis.appendonly && last_values.contains("save") && last("save").empty();
   // CONFIG GET tells how writes are really stored. Only CONFIG SET makes it read back other values.
   config.tuning.erase("appendonly");
   for (const char* name : {"appendfsync", "save"}) config.tuning_texts.erase(name);

@@ -120,7 +120,7 @@ MaybeError read_clients_memory(RedisReading& reading, const Option& option, std:
                       "percentage argument must be less or equal to 100"};
   }
   Config& config = reading.config;
-  config.server.max_pending_bytes = config.redis.maxmemory / 100 * static_cast<uint64_t>(percent);
+  config.server.max_pending_bytes = config.cache.max_bytes / 100 * static_cast<uint64_t>(percent);
   return std::nullopt;
 }
 

@@ -271,6 +271,16 @@ Value site_name(TextField field) {
   return value;
 }
 
+Value noted(BoolField given, Value value) {
+  value.parse = [given, parse = value.parse](Config& config, std::string_view text) {
+    MaybeError error = parse(config, text);
+    if (!error) given(config) = true;
+    return error;
+  };
+  value.is_noted = true;
+  return value;
+}
+
 Value list(ListField field) {
   auto write = [=](const Config& config) {
     return fmt::format("{}", fmt::join(read(field, config), " "));

@@ -92,6 +92,8 @@ using ListField = std::vector<std::string>& (*)(Config&);
 using LimitField = OutputBufferLimit& (*)(Config&);
 using NotifyField = NotifyFlags& (*)(Config&);
 
+// Also notes that the option was set (Config::Given).
+Value noted(BoolField given, Value value);
 Value yes_no(BoolField field);
 Value text(TextField field);
 // Always shown as "***".

@@ -119,6 +119,8 @@ class FeatureLevel {
   constexpr bool has_logged_messages() const { return number_ >= 11; }
   // Client loops send each other peer::LoopMessage, instead of requests and published messages.
   constexpr bool has_loop_channel() const { return number_ >= 11; }
+  // A database may be a cache, whose keys the leader evicts.
+  constexpr bool has_caches() const { return number_ >= 11; }
 
  private:
   uint32_t number_ = 0;
@@ -155,6 +157,7 @@ inline constexpr FeatureLevel kLoggedMessages =
     first_level_with(&FeatureLevel::has_logged_messages);
 inline constexpr FeatureLevel kSecretPrefixes =
     first_level_with(&FeatureLevel::has_secret_prefixes);
+inline constexpr FeatureLevel kCaches = first_level_with(&FeatureLevel::has_caches);
 
 }  // namespace kvorum
 

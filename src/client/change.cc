@@ -31,6 +31,7 @@ constexpr EventRule kEventRules[] = {
     {"persist", kPersist},
     {"del", kRemove},
     {"expired", kRemove},
+    {"evicted", kRemove},
     {"rename_from", kRemove},
     {"move_from", kRemove},
     {"hset", kSet, Details::kFieldAndValue},

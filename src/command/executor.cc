@@ -11,6 +11,7 @@
 #include "command/executable.h"
 #include "command/parse.h"
 #include "command/plain_keys.h"
+#include "command/shared/cache_commands.h"
 #include "command/shared/stored_options.h"
 #include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
@@ -147,6 +148,7 @@ void apply_configuration(storage::Transaction& transaction,
     keys.allow_high_databases();
     keys.save();
   }
+  if (!level.has_caches() && configuration.level.has_caches()) hold_back_eviction(transaction);
   transaction.set_configuration(configuration);
 }
 
@@ -182,9 +184,9 @@ void ReplyBuffer::cut(const Mark& mark) {
   std::erase_if(scripts, [&mark](const auto& script) { return script.first >= mark.items; });
 }
 
-uint64_t Executor::committed() {
+Executor::Removed Executor::committed() {
   abandoned_.clear();
-  return std::exchange(expired_, 0);
+  return std::exchange(removed_, {});
 }
 
 Executed Executor::execute(const raft::Entry& entry, storage::Transaction& transaction,
@@ -220,16 +222,8 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   uint64_t revision = transaction.applied_state().revision;
   Keyspace keys(space_.begin(transaction, entry.stamp), entry.stamp,
                 entry.id.index.value() + items_done, reader.value_bytes_max(), events, history_);
-  history_.set_secret_prefixes(read_secret_prefixes(transaction));
+  begin_part(transaction, keys, replies != nullptr);
   keys.set_work_limits(reader.work_limits());
-  keys.set_audit(audit_);
-  refused_in_part_ = 0;
-  lacked_space_ = false;
-  users_version_.reset();
-  keys.script().messages = &messages_;
-  keys.script().space = &space_;
-  keys.script().trace = replies != nullptr ? &trace_ : nullptr;
-  if (replies == nullptr) keys.ignore_misses();
   ReplyBuffer& out = replies != nullptr ? *replies : discarded_;
   if (items_done == 0) out.clear();
   read_bytes_max_ = replies == nullptr ? 0 : out.bytes.size() + read_reply_bytes_max(keys, out);
@@ -277,6 +271,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   }
   if (!part) run_riders(item, keys, revision, replies);
   history_.end();
+  caches_.end();
   keys.finish();
   space_.end();
   if (part) {
@@ -284,10 +279,25 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   } else {
     transaction.set_applied(entry.id, entry.stamp, revision);
   }
-  expired_ += keys.expired();
+  removed_.expired += keys.expired();
+  removed_.evicted += keys.evicted();
   weight_ = keys.weight();
   if (transaction.failed()) return Executed::kFailed;
   return part ? Executed::kPart : Executed::kDone;
+}
+
+void Executor::begin_part(storage::Transaction& transaction, Keyspace& keys, bool has_client) {
+  history_.set_secret_prefixes(read_secret_prefixes(transaction));
+  caches_.begin(transaction);
+  keys.attach(caches_, uses_);
+  keys.set_audit(audit_);
+  refused_in_part_ = 0;
+  lacked_space_ = false;
+  users_version_.reset();
+  keys.script().messages = &messages_;
+  keys.script().space = &space_;
+  keys.script().trace = has_client ? &trace_ : nullptr;
+  if (!has_client) keys.ignore_misses();
 }
 
 // After an item that did not fit, the next may not either. Then nothing before it has to run again.
@@ -364,6 +374,7 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
   } else if (auto* budget = std::get_if<BatchSpaceBudget>(&item_)) {
     space_.set_limit(budget->limit, budget->spare);
   }
+  caches_.settle(keys);
   return !keys.failed();
 }
 
@@ -384,6 +395,10 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
       refused_in_part_ >= kAbandonedInPartMax || keys.script().steps > steps_of_scripts_max(keys);
   if (exhausted && has_script()) {
     reply.error("TRYAGAIN other scripts have just taken too long, so nothing was done");
+    return true;
+  }
+  if (caches_.has_cache() && overfills_cache(keys)) {
+    reply.error(kCacheIsFull);
     return true;
   }
   std::string error;
@@ -413,6 +428,12 @@ bool Executor::has_script() const {
   const auto is_script = [this](Args args) { return runs_script(row_of(args)); };
   if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_script(command->args);
   return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, is_script);
+}
+
+bool Executor::overfills_cache(Keyspace& keys) const {
+  const auto adds = [&](Args args) { return adds_to_full_cache(keys, row_of(args), args); };
+  if (const auto* command = std::get_if<BatchCommand>(&item_)) return adds(command->args);
+  return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, adds);
 }
 
 // Without `reads`, commands that only read are skipped. The state does not depend on them. The

@@ -21,6 +21,7 @@
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
+#include "state/cache/cache_keeper.h"
 #include "state/event.h"
 #include "state/history_recorder.h"
 #include "state/keyspace.h"
@@ -116,14 +117,21 @@ class Executor {
   AuditRecorder* audit() const { return audit_; }
   void set_audit(AuditRecorder* audit) { audit_ = audit; }
 
+  // Without them, no use of a key is noted.
+  void set_key_uses(KeyUses& uses) { uses_ = &uses; }
+
   // The weight of the last call's changes.
   uint64_t weight() const { return weight_; }
 
-  // Call one of these after every transaction. committed() returns the number of keys that the
-  // transaction removed because they were due.
-  uint64_t committed();
+  // The keys that a transaction has removed unasked.
+  struct Removed {
+    uint64_t expired = 0;
+    uint64_t evicted = 0;
+  };
+  // Call one of these after every transaction.
+  Removed committed();
   void rolled_back() {
-    expired_ = 0;
+    removed_ = {};
     messages_.clear();
   }
   // After a rollback, if other entries may take the place of those that were executed.
@@ -143,6 +151,7 @@ class Executor {
   void look_ahead(const BatchReader& reader, Keyspace& keys);
   void run_riders(size_t item, const Keyspace& keys, uint64_t revision, ReplyBuffer* replies);
   bool has_blocked(std::string_view reply) const;
+  void begin_part(storage::Transaction& transaction, Keyspace& keys, bool has_client);
   bool ends_part(Keyspace& keys) const;
   bool is_allowed(const BatchReader& reader, Keyspace& keys, resp::ReplyWriter& reply);
   bool run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply, ReplyBuffer* replies);
@@ -150,6 +159,7 @@ class Executor {
                     ReplyBuffer* replies);
   const acl::User* user_with(std::string_view permissions);
   bool has_script() const;
+  bool overfills_cache(Keyspace& keys) const;
   bool run_command(Keyspace& keys, Args args, std::string& out, resp::Protocol protocol,
                    bool reads);
   std::string run_transaction(size_t item, Keyspace& keys, const BatchTransaction& transaction,
@@ -163,10 +173,12 @@ class Executor {
   const uint64_t part_weight_max_;
   HistoryRecorder history_;
   SpaceGuard space_{history_};
+  CacheKeeper caches_;
+  KeyUses* uses_ = nullptr;
   AuditRecorder* audit_ = nullptr;
   Lookahead lookahead_;
   RiderRunner rider_runner_;
-  uint64_t expired_ = 0;  // since the last commit
+  Removed removed_;  // since the last commit
   uint64_t weight_ = 0;
   // Items that exceeded a limit halfway and are not committed yet, with their errors. They are
   // refused when their entry is executed again.

@@ -24,6 +24,7 @@ struct Rider {
   size_t before_item = 0;
   resp::Protocol protocol = resp::Protocol::kResp2;
   bool transaction = false;
+  bool touches = true;        // false after CLIENT NO-TOUCH
   size_t expected_bytes = 0;  // it has room for these, whatever other riders have taken
   std::shared_ptr<const acl::User> user = {};  // null if everything is allowed
   // Its commands are those of Riders::command() from `first` up to `end`.

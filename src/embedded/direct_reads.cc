@@ -86,6 +86,7 @@ std::optional<Outcome> DirectReads::look(Slot& slot, const Read& read) {
   std::optional<Outcome> outcome;
   const bool whole = slot.reader.look([&](const command::DataView& view) {
     command::Keyspace keys(view, slot.reader.now(node_.clock.monotonic()), splitmix64(slot.random));
+    keys.set_uses(&node_.state.key_uses, true);
     outcome = read(keys, slot.settings.get());
   });
   return whole ? std::move(outcome) : std::nullopt;

@@ -20,6 +20,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.value_bytes_max = write_limits_of(config, FeatureLevel()).value_bytes;
   options.history_bytes_max = config.watch.history.max_bytes;
   options.history_age_max_ms = config.watch.history.max_age_s * 1000;
+  options.begins_history = begins_history(config);
   options.hold_feature_level = config.raft.hold_feature_level;
   // Without a secret, a learner could belong to anybody.
   options.promotes_learners = !access_of(config).closed();
@@ -32,6 +33,14 @@ replica::RaftStageOptions stage_options(const Config& config) {
   std::erase(options.grace_prefixes, "");
   options.grace_prefixes.push_back(config.consul.prefix + "lease/");
   return options;
+}
+
+std::vector<std::string> registry_prefixes_of(const Config& config) {
+  std::vector<std::string> prefixes =
+      client::registry_prefixes(config.services.prefix, config.services.instances);
+  if (config.consul.port != 0) prefixes.push_back(config.consul.prefix);
+  if (config.dns.port != 0) prefixes.push_back(config.dns.record_prefix);
+  return prefixes;
 }
 
 raft::CoreOptions core_options(const Config& config, raft::NodeId id) {

@@ -9,6 +9,8 @@
 namespace kvorum::server {
 
 replica::RaftStageOptions stage_options(const Config& config);
+// Of the keys that hold services, and the records of the ports that are open.
+std::vector<std::string> registry_prefixes_of(const Config& config);
 raft::CoreOptions core_options(const Config& config, raft::NodeId id);
 
 }  // namespace kvorum::server

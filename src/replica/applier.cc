@@ -58,7 +58,9 @@ Applier::Applier(storage::Store& store, const command::CommandTable& table, cons
       executor_(table, part_weight_max),
       // Committed entries are already in memory, and the core limits their size.
       mailbox_(kUnboundedMailbox, waker),
-      waker_(waker) {}
+      waker_(waker) {
+  executor_.set_key_uses(state.key_uses);
+}
 
 void Applier::attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapshotter) {
   raft_ = &raft;
@@ -170,7 +172,8 @@ void Applier::skip(std::vector<CommittedEntry>& entries) {
 // If this member does not take part, it is asked again. Nobody waits for more than one check at a
 // time, but a member that catches up finds many, and each would hold a session of the store.
 void Applier::begin_check(const raft::Entry& entry) {
-  if (snapshotter_->busy() || checks_.load() > 0 || state_.scrub.damaged.load()) return;
+  if (snapshotter_->busy()) return raft_->post(RaftStage::Checked{entry.id.index, 0, {}, true});
+  if (checks_.load() > 0 || state_.scrub.damaged.load()) return;
   const command::BatchCheck check = *command::check_of(entry.data);
   std::unique_ptr<storage::Reader> reader = store_.new_long_reader();
   storage::View& view = reader->begin();
@@ -245,16 +248,17 @@ Applier::Round Applier::begin_round(bool replays) {
   // Read this before anything is executed: a change proposed after a subscription was confirmed is
   // in a later entry.
   const uint64_t listeners = state_.interest.version();
-  const bool wanted = state_.interest.any();
+  // Events that the history lacks could not be read back for a new listener, so none is dropped.
+  const bool keeps_all = !replays && !records_all();
+  const bool wanted = state_.interest.any() || keeps_all;
   const auto notifies = [replays](const std::atomic<bool>& option) {
     return !replays && option.load(std::memory_order_relaxed);
   };
-  // Without a history, dropped events could not be read back, so nothing is dropped.
-  LiveEvents live(keeps_history() ? &state_.interest : nullptr,
-                  {.misses = notifies(state_.notifies_misses),
-                   .new_keys = notifies(state_.notifies_new_keys),
-                   .replaced_values = notifies(state_.notifies_replaced),
-                   .hash_fields = notifies(state_.notifies_fields)});
+  LiveEvents live(&state_.interest, {.misses = notifies(state_.notifies_misses),
+                                     .new_keys = notifies(state_.notifies_new_keys),
+                                     .replaced_values = notifies(state_.notifies_replaced),
+                                     .hash_fields = notifies(state_.notifies_fields)});
+  if (keeps_all) live.events.keep_all();
   live.after = state_.revision.load(std::memory_order_relaxed);
   outcomes_.clear();
   slow_.clear();
@@ -275,6 +279,7 @@ void Applier::end_round(Round round, raft::EntryId last) {
     clients_.events_skipped();
     live = LiveEvents();
   }
+  if (!state_.interest.any()) live.events.clear();
   hand_out(std::move(live));
   raft_->post(RaftStage::Applied{last, std::move(executed_.proposers), executed_.history});
 }
@@ -382,8 +387,9 @@ void Applier::show_up_to(raft::Index index) {
   }
 }
 
-bool Applier::keeps_history() const {
-  return state_.history_max_bytes.load(std::memory_order_relaxed) > 0;
+bool Applier::records_all() const {
+  return state_.history_max_bytes.load(std::memory_order_relaxed) > 0 &&
+         !state_.has_cache.load(std::memory_order_relaxed);
 }
 
 Applier::Published Applier::published_of_store() {
@@ -466,7 +472,8 @@ Applier::Published Applier::published_of(storage::View& view) {
           .feature_level = level,
           .items_done = state.items_done,
           .users_version = level.has_users_versions() ? command::acl::users_version(view) : 0,
-          .budget = command::read_space_budget(view)};
+          .budget = command::read_space_budget(view),
+          .caches = command::Caches::read(view)};
 }
 
 void Applier::publish(const Published& after) {
@@ -475,7 +482,13 @@ void Applier::publish(const Published& after) {
   state_.revision.store(after.revision, std::memory_order_release);
   state_.key_count.store(after.key_count, std::memory_order_relaxed);
   state_.expiring_count.store(after.expiring_count, std::memory_order_relaxed);
-  state_.expired_keys.fetch_add(executor_.committed(), std::memory_order_relaxed);
+  const command::Executor::Removed removed = executor_.committed();
+  state_.expired_keys.fetch_add(removed.expired, std::memory_order_relaxed);
+  state_.evicted_keys.fetch_add(removed.evicted, std::memory_order_relaxed);
+  const command::Caches& caches = after.caches;
+  state_.has_cache.store(caches.rules.has_cache(), std::memory_order_relaxed);
+  state_.caches_need_upkeep.store(caches.needs_upkeep(), std::memory_order_relaxed);
+  state_.key_uses.follow(caches.rules, caches.keys_with_policy(after.key_count), after.stamp);
   state_.first_deadline.store(after.first_deadline, std::memory_order_relaxed);
   state_.feature_level.store(after.feature_level, std::memory_order_relaxed);
   state_.users.applied_version.store(after.users_version, std::memory_order_relaxed);

@@ -93,6 +93,7 @@ class Applier final : public Stage {
     uint64_t items_done = 0;
     uint64_t users_version = 0;
     std::optional<command::SpaceBudget> budget;
+    command::Caches caches;
   };
 
   struct Install {
@@ -168,7 +169,7 @@ class Applier final : public Stage {
   static Published published_of(storage::View& view);
   Published published_of_store();
   void publish(const Published& after);
-  bool keeps_history() const;
+  bool records_all() const;
   void hand_out(LiveEvents live);
 
   storage::Store& store_;

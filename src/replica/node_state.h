@@ -16,6 +16,7 @@
 #include "replica/published_space.h"
 #include "replica/published_time.h"
 #include "replica/published_users.h"
+#include "state/cache/key_uses.h"
 #include "state/key_interest.h"
 
 namespace kvorum::replica {
@@ -57,6 +58,9 @@ struct NodeState {
   std::atomic<uint64_t> expiring_count{0};  // keys with a deadline
   std::atomic<uint64_t> first_deadline{0};  // 0: no key has one
   std::atomic<uint64_t> expired_keys{0};
+  std::atomic<uint64_t> evicted_keys{0};
+  std::atomic<bool> has_cache{false};
+  std::atomic<bool> caches_need_upkeep{false};  // see command::Caches
   std::atomic<FeatureLevel> feature_level;
   // Grows whenever the users, the shared options or the reporters may have changed.
   std::atomic<uint64_t> shared_version{0};
@@ -211,6 +215,7 @@ struct NodeState {
   // The interest of all client loops. It is extended before a subscription is confirmed, so no
   // change after the confirmation is missed.
   command::KeyInterest interest;
+  command::KeyUses key_uses;
   // Set by the client loops, and cleared by the raft stage: a client has sent a command, or waits
   // for something that an entry may bring.
   std::atomic<bool> has_active_clients{false};

@@ -12,6 +12,7 @@
 #include "command/executor.h"
 #include "command/handled_value.h"
 #include "command/qualified_command.h"
+#include "command/shared/cache_commands.h"
 #include "command/space_guard.h"
 #include "resp/quoting.h"
 #include "script/callable.h"
@@ -180,6 +181,10 @@ class CommandHost final : public Host {
 
   void run(const CommandSpec& spec, Args args, ReplyWriter& reply) {
     if (!is_write(spec)) return command::run_read(command::read_of(spec), keys_, args, reply);
+    // As in Redis, a script that has written goes on.
+    if (keys_.weight() == weight_before_ && command::adds_to_full_cache(keys_, spec, args)) {
+      return reply.error(command::kCacheIsFull);
+    }
     const bool stores = has_flag(spec, command::kFlagWrite) && keys_.script().space != nullptr;
     if (stores) keys_.script().space->begin_command(spec, true);
     std::get<command::Write>(spec.handler).run(keys_, args, reply);

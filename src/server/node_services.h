@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/published.h"
@@ -75,6 +76,7 @@ struct NodeServices {
   // From acl.file. Set before the loops start.
   command::acl::StoredUsers initial_users{};
   // Set before the loops start.
+  std::vector<std::string> registry_prefixes{};  // of the keys that are never evicted
   RdbExporter* rdb_exporter = nullptr;
   replica::ArchiveFeed* archive_feed = nullptr;
   replica::BackupWriter* backup_writer = nullptr;

@@ -65,8 +65,8 @@ void AuditRecorder::key_changed(EventId id, const EventKind& kind, std::string_v
   };
   if (std::ranges::none_of(prefixes_, begins_key)) return;
   AuditRecord record{.event = kind.name, .id = id, .target = std::string(key)};
-  // The command has only come across something that was due.
-  if (is(events::kExpired) || is(events::kHExpired)) {
+  // No client has asked for these, even if its command came across something that was due.
+  if (is(events::kExpired) || is(events::kHExpired) || is(events::kEvicted)) {
     record.cause = std::make_shared<AuditCause>(AuditCause{cause_.time, cause_.index});
   }
   add(std::move(record));

@@ -8,7 +8,7 @@ namespace kvorum::command {
 
 void EventBatch::add(EventId id, const EventKind& kind, std::string_view key,
                      std::optional<std::string_view> value) {
-  if (interest_ != nullptr && !interest_->has(key)) {
+  if (interest_ != nullptr && !keeps_all_ && !interest_->has(key)) {
     dropped_any_ = true;
     return;
   }
@@ -21,7 +21,7 @@ void EventBatch::add(EventId id, const EventKind& kind, std::string_view key,
 bool EventBatch::wants_long_value(std::string_view key) {
   constexpr size_t kBytesMax = 64 << 20;
   if (interest_ != nullptr && !interest_->has_value_of(key)) {
-    if (interest_->has(key)) {
+    if (keeps_all_ || interest_->has(key)) {
       without_value_.emplace_back(key);
     } else {
       dropped_any_ = true;

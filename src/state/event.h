@@ -16,8 +16,8 @@
 
 namespace kvorum::command {
 
-// The class of an event for notify-keyspace-events (Redis' letters g $ l s h z x t m n o c). kNone:
-// Redis does not notify of the change (FLUSHALL, SWAPDB), but watches see it.
+// The class of an event for notify-keyspace-events (Redis' letters g $ l s h z x e t m n o c).
+// kNone: Redis does not notify of the change (FLUSHALL, SWAPDB), but watches see it.
 enum class NotifyClass : uint8_t {
   kNone,
   kGeneric,
@@ -27,6 +27,7 @@ enum class NotifyClass : uint8_t {
   kHash,
   kZset,
   kExpired,
+  kEvicted,
   kStream,
   kKeyMiss,
   kNewKey,
@@ -107,6 +108,7 @@ inline constexpr EventKind kXGroupDelConsumer{"xgroup-delconsumer", NotifyClass:
 inline constexpr EventKind kMoveFrom{"move_from", NotifyClass::kGeneric, 62};
 inline constexpr EventKind kMoveTo{"move_to", NotifyClass::kGeneric, 63};
 inline constexpr EventKind kSwapDb{"swapdb", NotifyClass::kNone, 64};
+inline constexpr EventKind kEvicted{"evicted", NotifyClass::kEvicted, 65};
 
 inline constexpr EventKind kAll[] = {kSet,
                                      kSetRange,
@@ -171,7 +173,8 @@ inline constexpr EventKind kAll[] = {kSet,
                                      kXGroupDelConsumer,
                                      kMoveFrom,
                                      kMoveTo,
-                                     kSwapDb};
+                                     kSwapDb,
+                                     kEvicted};
 
 // Redis notifies once for each command, but each changed element is an event. The later ones have
 // this bit in their number, and are not notified of.
@@ -253,6 +256,10 @@ class EventBatch {
   explicit EventBatch(const KeyInterest* interest = nullptr, WantedNotices notices = {})
       : interest_(interest), notices_(notices) {}
 
+  // For events that could not be read back from the history: those of other keys are collected
+  // too, in case somebody begins to listen meanwhile.
+  void keep_all() { keeps_all_ = true; }
+  bool has_listeners() const { return interest_ == nullptr || interest_->any(); }
   void add(EventId id, const EventKind& kind, std::string_view key,
            std::optional<std::string_view> value);
   // `notice` is one of the constants itself. It is dropped unless the batch collects it.
@@ -261,8 +268,10 @@ class EventBatch {
   const WantedNotices& notices() const { return notices_; }
   // Whether the next event, a small change of a long string, needs the whole string as its value.
   bool wants_long_value(std::string_view key);
-  // Such values took too much memory, so some are missing. The events must not be passed on.
+  // Events or such values would take too much memory, so some are missing. The events must not be
+  // passed on.
   bool overflowed() const { return overflowed_; }
+  void overflow() { overflowed_ = true; }
   size_t size() const { return events_.size(); }
   bool empty() const { return events_.empty(); }
   size_t bytes() const { return bytes_.size() + events_.size() * sizeof(Piece); }
@@ -306,6 +315,7 @@ class EventBatch {
 
   const KeyInterest* interest_;
   WantedNotices notices_;
+  bool keeps_all_ = false;
   bool dropped_any_ = false;
   bool overflowed_ = false;
   std::vector<std::string> without_value_;  // keys whose long value nobody wanted

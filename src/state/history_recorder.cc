@@ -31,6 +31,7 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
   state_ = transaction.applied_state().history;
   row_.clear();
   recording_ = state_.max_bytes > 0;
+  has_left_out_ = false;
   rows_appended_ = 0;
   bytes_appended_ = 0;
   appended_max_ = UINT64_MAX;
@@ -67,7 +68,8 @@ void HistoryRecorder::withhold(const EventKind& kind, std::optional<std::string_
 
 void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view key,
                              std::optional<std::string_view> value, const StringChange& change) {
-  if (!row_.is_next(id)) {
+  const bool follows = row_.is_next(id);
+  if (!follows && !has_left_out_) {
     CHECK(transaction_->failed(), "event {} does not follow {}", id, row_.last());
     return;
   }
@@ -77,7 +79,7 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
   event_bytes_ += bytes - previous_.size() - change.snapshot.size() + kRowOverheadBytes;
   // The id of a row's first event is its key, so events that share an id (there are more changes
   // than an id can count) must be in the same row.
-  if (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last()) {
+  if (!follows || (!row_.empty() && row_.bytes() + bytes > kHistoryRowBytes && id != row_.last())) {
     append_row();
     if (is_full()) return leave_gap();
   }
@@ -110,7 +112,7 @@ void HistoryRecorder::leave_gap() {
 void HistoryRecorder::end_revision(EventId last) {
   state_.last = last;
   if (recording_) {
-    row_.end_revision();
+    if (!row_.empty()) row_.end_revision();
     return;
   }
   state_.floor = last;

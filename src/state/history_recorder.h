@@ -53,6 +53,11 @@ class HistoryRecorder {
            std::optional<std::string_view> value, const StringChange& change = {}) {
     if (recording_) record(id, kind, key, value, change);
   }
+  // Instead of add(), for an event of a cache. The floor stays: see Caches::floor_of().
+  void leave_out() {
+    previous_.clear();
+    has_left_out_ = true;
+  }
   // For the next event. It is dropped unless its content fits into previous_room().
   void note_previous(const Previous& previous) {
     if (previous.content.size() >= previous_room()) return;
@@ -105,6 +110,7 @@ class HistoryRecorder {
   std::vector<std::string> secret_;
   bool recording_ = false;
   // For the current entry or part.
+  bool has_left_out_ = false;
   uint64_t rows_appended_ = 0;
   uint64_t bytes_appended_ = 0;
   uint64_t appended_max_ = UINT64_MAX;

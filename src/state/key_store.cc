@@ -4,6 +4,8 @@
 
 #include "base/check.h"
 #include "base/feature_level.h"
+#include "state/cache/cache_keeper.h"
+#include "state/cache/key_uses.h"
 #include "state/database.h"
 #include "state/string_value.h"
 
@@ -67,16 +69,28 @@ void KeyStore::note_change(std::string_view stored, const KeyHeader* after) {
   changed_ |= databases_->split(stored).database != 0 && (keys != 0 || expiring != 0);
 }
 
+void KeyStore::note_for_caches(std::string_view key, bool removed) {
+  const bool notes_uses = uses_ != nullptr && uses_->notes_any();
+  if (!notes_uses && (keeper_ == nullptr || !keeper_->has_cache())) [[likely]]
+    return;
+  const auto [database, name] = split_key(key);
+  if (keeper_->is_cache(database)) keeper_->note_key(databases_->space_of(database), name);
+  if (!notes_uses || !uses_->notes_writes(database)) return;
+  removed ? uses_->removed(KeyUses::id_of(key)) : uses_->written(KeyUses::id_of(key), now_);
+}
+
 void KeyStore::put(std::string_view key, const KeyHeader& header, std::string_view value) {
   if (header.type != storage::ValueType::kString || split_key(key).database != 0) {
     needed_level_ = kDataTypes;
   }
+  note_for_caches(key, false);
   const std::string_view name = stored_name(key);
   note_change(name, &header);
   transaction_->put(name, header, value);
 }
 
 size_t KeyStore::put_header(std::string_view key, const KeyHeader& header) {
+  note_for_caches(key, false);
   const std::string_view name = stored_name(key);
   note_change(name, &header);
   if (!met_chunks_) return transaction_->put_header(name, header);
@@ -86,6 +100,7 @@ size_t KeyStore::put_header(std::string_view key, const KeyHeader& header) {
 }
 
 void KeyStore::erase(std::string_view key) {
+  note_for_caches(key, true);
   erase_replaced(stored_name(key));
 }
 
@@ -102,11 +117,15 @@ void KeyStore::erase_all() {
 
 void KeyStore::put_element(std::string_view row, std::string_view value) {
   needed_level_ = kDataTypes;
+  if (keeper_ != nullptr) keeper_->note_elements(row.size() + value.size());
   transaction_->put_element(row, value);
 }
 
 void KeyStore::put_elements(std::span<const storage::ElementRow> ascending) {
   if (!ascending.empty()) needed_level_ = kDataTypes;
+  if (keeper_ != nullptr && keeper_->has_cache()) {
+    for (const auto& row : ascending) keeper_->note_elements(row.key.size() + row.value.size());
+  }
   transaction_->put_elements(ascending);
 }
 
@@ -234,12 +253,14 @@ std::optional<std::string> KeyStore::early_key(uint32_t database, uint64_t rando
 void KeyStore::swap(uint32_t first, uint32_t second) {
   needed_level_ = kDataTypes;
   own_->swap(first, second);
+  if (keeper_ != nullptr) keeper_->note_spaces();
   changed_ = true;
 }
 
 uint32_t KeyStore::replace(uint32_t database) {
   needed_level_ = kDataTypes;
   changed_ = true;
+  if (keeper_ != nullptr) keeper_->note_spaces();
   return own_->replace(database);
 }
 

@@ -10,11 +10,15 @@
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
 #include "base/feature_level.h"
 #include "state/databases.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {
+
+class CacheKeeper;
+class KeyUses;
 
 class KeyStore {
  public:
@@ -25,6 +29,13 @@ class KeyStore {
       : view_(view), transaction_(nullptr), databases_(&databases) {}
   // `databases`, if given, are those of the transaction, and spare reading them.
   explicit KeyStore(storage::Transaction& transaction, const Databases* databases = nullptr);
+
+  // Both learn of the changes from now on. `uses` may be null.
+  void attach(CacheKeeper& keeper, KeyUses* uses, UnixMillis now) {
+    keeper_ = &keeper;
+    uses_ = uses;
+    now_ = now;
+  }
 
   // A string with chunks (string_value.h) looks like any other here.
   std::optional<storage::Record> get(std::string_view key) {
@@ -107,6 +118,7 @@ class KeyStore {
  private:
   // Call this before a stored name is written. `after` is null if it is removed.
   void note_change(std::string_view stored, const storage::KeyHeader* after);
+  void note_for_caches(std::string_view key, bool removed);
   bool has_name_with(std::string_view prefix);
   std::string unused_marker();
   void adopt_stray(const std::string& stored);
@@ -115,6 +127,9 @@ class KeyStore {
   storage::Transaction* const transaction_;  // null for reads
   std::optional<Databases> own_;
   const Databases* databases_;
+  CacheKeeper* keeper_ = nullptr;
+  KeyUses* uses_ = nullptr;
+  UnixMillis now_ = 0;
   bool changed_ = false;
   FeatureLevel needed_level_;
   bool met_chunks_ = false;

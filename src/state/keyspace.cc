@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/splitmix64.h"
 #include "state/audit_recorder.h"
+#include "state/cache/cache_keeper.h"
 #include "state/collection/due_work.h"
 #include "state/collection/elements.h"
 #include "state/collection/stored.h"
@@ -79,6 +80,32 @@ Keyspace::Keyspace(const Keyspace& applier, uint64_t revision, uint64_t random)
       newest_change_(applier.history_->last()),
       revision_(revision + 1) {}
 
+void Keyspace::attach(CacheKeeper& keeper, KeyUses* uses) {
+  keeper_ = &keeper;
+  set_uses(uses, true);
+  keys_.attach(keeper, uses, now_);
+}
+
+bool Keyspace::has_cache() const {
+  return keeper_ != nullptr && keeper_->has_cache();
+}
+
+bool Keyspace::is_cache(uint32_t database) const {
+  return keeper_ != nullptr && keeper_->is_cache(database);
+}
+
+bool Keyspace::is_cached(std::string_view key) const {
+  return has_cache() && keeper_->is_cache(split_key(key).database);
+}
+
+// It draws no number from next_random(), because only some members note uses.
+void Keyspace::count_use(std::string_view key) {
+  if (!uses_->notes_reads(split_key(key).database)) return;
+  const KeyUses::Id id = KeyUses::id_of(key);
+  uint64_t state = (random_ ^ id) + (++uses_counted_ << 32);
+  uses_->read(id, now_, splitmix64(state), !in_write());
+}
+
 uint64_t Keyspace::next_random() {
   return splitmix64(write_random_ ? *write_random_ : random_);
 }
@@ -109,6 +136,7 @@ std::optional<Record> Keyspace::find_stored(std::string_view key, Miss miss) {
   std::optional<Record> record = get_counted(key);
   if (record && due(record->header)) record.reset();
   count_look(record.has_value(), key, miss);
+  if (record && miss == Miss::kTold) note_use(key);
   return record;
 }
 
@@ -138,6 +166,7 @@ std::optional<Record> Keyspace::open_stored(std::string_view key, Miss miss) {
     record.reset();
   }
   if (!record && miss == Miss::kTold) notify(events::kKeyMiss, key);
+  if (record) note_use(key);
   return record;
 }
 
@@ -148,6 +177,7 @@ std::optional<KeyHeader> Keyspace::open_header(std::string_view key) {
     expire(key);
     return std::nullopt;
   }
+  if (header) note_use(key);
   return header;
 }
 
@@ -297,10 +327,20 @@ void Keyspace::remove(std::string_view key, const KeyHeader& old, EventKind even
 
 // Ids must not depend on whether anyone wants the events, so the changes are counted without
 // visiting the keys.
-void Keyspace::change_many(uint64_t changes, const std::function<void()>& emit_each) {
-  if (changes > kHistoryFlushKeysMax) history_->leave_gap();
+void Keyspace::change_many(std::initializer_list<uint32_t> databases, uint64_t changes,
+                           const std::function<void()>& emit_each) {
+  bool only_caches = true;
+  for (const uint32_t database : databases) {
+    if (is_cache(database)) keeper_->note_event(database);
+    only_caches &= is_cache(database);
+  }
+  if (changes > kHistoryFlushKeysMax) {
+    if (!only_caches) history_->leave_gap();
+    if (events_ != nullptr && (only_caches || !events_->has_listeners())) events_->overflow();
+  }
+  if (only_caches) history_->leave_out();
   const uint64_t changes_before = changes_;
-  if (wants_events()) emit_each();
+  if (only_caches ? collects_events() : wants_events()) emit_each();
   changes_ = changes_before + changes;
 }
 
@@ -327,9 +367,9 @@ bool Keyspace::tell_cleared(uint32_t database) {
   const uint64_t keys = keys_.exact_count(database);
   if (keys == 0) return keys_.databases().recount_from() != nullptr;
   if (audit_ != nullptr) audit_->database_changed(coming_id(), "flushed", database);
-  change_many(keys, [this, database] {
+  change_many({database}, keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
-      note_flushed(record);
+      if (!is_cache(database)) note_flushed(record);
       emit(next_id(), events::kFlushed, joined_qualified(database, key));
       return wants_events();
     });
@@ -344,10 +384,12 @@ void Keyspace::swap(uint32_t first, uint32_t second) {
     for (const uint32_t each : {first, second})
       audit_->database_changed(coming_id(), "swapped", each);
   }
-  change_many(2 * keys, [&] {
+  // A snapshot goes with the first event of its key, so that one must be recorded.
+  if (is_cache(first)) std::swap(first, second);
+  change_many({first, second}, 2 * keys, [&] {
     for (const uint32_t source : {first, second}) {
       keys_.for_each(source, {}, [&](std::string_view key, const Record& record) {
-        keep_for_history(record);
+        if (!is_cache(source)) keep_for_history(record);
         emit(next_id(), events::kSwapDb, joined_qualified(first, key));
         emit(next_id(), events::kSwapDb, joined_qualified(second, key));
         return wants_events();
@@ -384,6 +426,11 @@ void Keyspace::expire(std::string_view key) {
   emit(next_id(), events::kExpired, key);
 }
 
+void Keyspace::evict(std::string_view key, const KeyHeader& header) {
+  remove(key, header, events::kEvicted);
+  ++evicted_;
+}
+
 void Keyspace::expire_stored(const std::string& stored_name) {
   if (keys_.erase_if_stray(stored_name)) return;
   const std::optional<std::string> key = keys_.qualified_name(stored_name);
@@ -415,10 +462,20 @@ EventId Keyspace::last_change() const {
   return {revision_, static_cast<uint32_t>(change)};
 }
 
+void Keyspace::record(EventId id, const EventKind& kind, std::string_view key,
+                      std::optional<std::string_view> value, std::string_view delta) {
+  if (is_cached(key)) {
+    history_->leave_out();
+    keeper_->note_event(split_key(key).database);
+  } else {
+    history_->add(id, kind, recorded(key), value, {snapshot_, delta});
+  }
+  snapshot_.clear();
+}
+
 void Keyspace::emit(EventId id, const EventKind& kind, std::string_view key,
                     std::optional<std::string_view> value) {
-  history_->add(id, kind, recorded(key), value, {snapshot_, {}});
-  snapshot_.clear();
+  record(id, kind, key, value);
   if (audit_ != nullptr) audit_->key_changed(id, kind, key);
   if (events_ != nullptr) events_->add(id, kind, key, value);
 }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <limits>
 #include <map>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "base/event_id.h"
 #include "base/feature_level.h"
 #include "base/function_ref.h"
+#include "state/cache/key_uses.h"
 #include "state/event.h"
 #include "state/history_recorder.h"
 #include "state/key_store.h"
@@ -57,6 +59,20 @@ class Keyspace {
   // Null without an audit log.
   AuditRecorder* audit() const { return audit_; }
   void set_audit(AuditRecorder* audit) { audit_ = audit; }
+  // For the executor. `uses` may be null.
+  void attach(CacheKeeper& keeper, KeyUses* uses);
+  CacheKeeper& cache_keeper() { return *keeper_; }
+  bool has_cache() const;  // false without a keeper
+  // Null if this keyspace serves no client. With `touches`, a value that is found counts as used.
+  KeyUses* uses() const { return uses_; }
+  void set_uses(KeyUses* uses, bool touches) {
+    uses_ = uses;
+    touches_ = touches && uses != nullptr;
+  }
+  void note_use(std::string_view key) {
+    if (touches_ && uses_->notes_any()) [[unlikely]]
+      count_use(key);
+  }
   // For a script that is executed from the log. The message counts as weight.
   void publish(ScriptMessage message);
   // The feature level of the replicated state (base/feature_level.h).
@@ -65,6 +81,8 @@ class Keyspace {
   uint64_t next_random();
   // The newest change that a read sees. In the log, the newest one before the current part.
   EventId newest_change() { return newest_change_.value_or(view_.applied_state().history.last); }
+  // For the applier: the last change before the current revision.
+  EventId last_finished_change() const { return history_->last(); }
   // For element rows and the applied state. Keys have other names there: use keys().
   storage::View& view() { return view_; }
   // For iterating over keys. Includes due keys: see due().
@@ -186,6 +204,7 @@ class Keyspace {
 
   // The number of keys that were removed because they were due.
   uint64_t expired() const { return expired_; }
+  uint64_t evicted() const { return evicted_; }
 
   // For the executor, if no client of this node waits for the replies. Misses then cause no
   // notices.
@@ -220,6 +239,7 @@ class Keyspace {
   // Removes a key that is due.
   void expire(std::string_view key);
   void expire_stored(const std::string& stored_name);
+  void evict(std::string_view key, const storage::KeyHeader& header);
   // Remembers when a key was created, since this atomic change may remove and recreate it. To
   // everyone else the key exists all the time, so it keeps its place in the order of creation, and
   // SCAN cannot miss it. remove() remembers its key itself; this is for the keys that clear()
@@ -232,7 +252,13 @@ class Keyspace {
   EventId coming_id() const;
   // Call this before a value is removed, replaced or moved to another name.
   void leave_value(std::string_view stored_name, const storage::KeyHeader& header, Value value);
-  void change_many(uint64_t changes, const std::function<void()>& emit_each);
+  void change_many(std::initializer_list<uint32_t> databases, uint64_t changes,
+                   const std::function<void()>& emit_each);
+  void count_use(std::string_view key);
+  bool is_cache(uint32_t database) const;
+  bool is_cached(std::string_view key) const;
+  void record(EventId id, const EventKind& kind, std::string_view key,
+              std::optional<std::string_view> value, std::string_view delta = {});
   bool tell_cleared(uint32_t database);
   void weigh(size_t bytes);
   // Below the level of databases, the history and the weights have keys as older members do.
@@ -246,7 +272,8 @@ class Keyspace {
   std::optional<storage::Record> get_counted(std::string_view key);
   storage::Record whole_counted(const storage::Record& stored);
   void count_look(bool found, std::string_view key, Miss miss);
-  bool wants_events() const { return events_ != nullptr || history_->recording(); }
+  bool collects_events() const { return events_ != nullptr && !events_->overflowed(); }
+  bool wants_events() const { return collects_events() || history_->recording(); }
   EventId created_for(std::string_view key, const Old& old, EventId id) const;
 
   // In previous.cc. Call them before the value is changed.
@@ -281,6 +308,10 @@ class Keyspace {
   WorkLimits work_limits_;
   ScriptContext script_;
   AuditRecorder* audit_ = nullptr;
+  CacheKeeper* keeper_ = nullptr;
+  KeyUses* uses_ = nullptr;
+  bool touches_ = false;
+  uint64_t uses_counted_ = 0;
   EventBatch* const events_;
   HistoryRecorder* const history_;        // null for reads
   std::optional<EventId> newest_change_;  // if the applied state does not have it yet
@@ -294,6 +325,7 @@ class Keyspace {
   uint64_t hits_ = 0;
   uint64_t misses_ = 0;
   uint64_t expired_ = 0;
+  uint64_t evicted_ = 0;
   uint64_t steps_left_ = std::numeric_limits<uint64_t>::max();
   bool out_of_steps_ = false;
   std::map<std::string, EventId, std::less<>> created_before_;

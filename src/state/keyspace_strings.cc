@@ -177,7 +177,8 @@ void Keyspace::patch_long_string(std::string_view key, const StringValue& old,
   head.size = std::max(head.size, patches.size_min);
   head.note = patches.note;
   const bool carried = events_carry(head.size);
-  const bool has_delta = carried && history_->recording() && !history_->is_secret(key);
+  const bool has_delta =
+      carried && history_->recording() && !history_->is_secret(key) && !is_cached(key);
   delta_.clear();
   if (has_delta) {
     begin_delta(delta_, {head.body, head.last_delta, head.size});
@@ -198,8 +199,7 @@ void Keyspace::patch_long_string(std::string_view key, const StringValue& old,
   note_previous(old.exists() ? Previous{Previous::Kind::kPrefix, deadline != 0,
                                         NumberBytes::varint(old.size())}
                              : Previous{Previous::Kind::kMissing});
-  history_->add(id, patches.event, key, std::nullopt, {snapshot_, delta_});
-  snapshot_.clear();
+  record(id, patches.event, key, std::nullopt, delta_);
   if (audit_ != nullptr) audit_->key_changed(id, patches.event, key);
   if (events_ == nullptr) return;
   std::string buffer;

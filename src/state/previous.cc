@@ -38,7 +38,7 @@ Previous Previous::of(const HistoryEvent& event, std::string& buffer) {
 void Keyspace::note_replaced(std::string_view key, const Old& old, UnixMillis new_deadline,
                              std::string_view new_string) {
   using enum Previous::Kind;
-  if (history_->previous_room() == 0) return;
+  if (history_->previous_room() == 0 || is_cached(key)) return;
   if (!old) return note_previous({kMissing});
   if (old->deadline != 0 && old->deadline != new_deadline)
     return note_previous({kUnrecorded, true});

@@ -95,6 +95,16 @@ void exists(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(found);
 }
 
+void touch_keys(Keyspace& keys, Args args, ReplyWriter& reply) {
+  int64_t found = 0;
+  for (std::string_view key : args.subspan(1)) {
+    if (!keys.find_header(key)) continue;
+    keys.note_use(key);
+    ++found;
+  }
+  reply.integer(found);
+}
+
 void type(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<KeyHeader> header = keys.find_header(args[1]);
   reply.simple(header ? type_name(header->type) : "none");
@@ -250,10 +260,10 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .group = "generic",
      .since = "3.2.1",
      .complexity = "O(N) where N is the number of keys",
-     .summary = "Counts which of the keys exist",
+     .summary = "Counts which of the keys exist, and marks them as used",
      .syntax = "key [key ...]",
      .tips = "request_policy:multi_shard response_policy:agg_sum",
-     .handler = Read{exists}},
+     .handler = Read{touch_keys}},
     {.name = "type",
      .arity = 2,
      .flags = kFlagReadOnly | kFlagFast,

@@ -5,6 +5,7 @@
 #include "command/families.h"
 #include "command/keys/dump.h"
 #include "command/keys/dumped_types.h"
+#include "state/cache/key_uses.h"
 
 namespace kvorum::command {
 
@@ -17,35 +18,34 @@ constexpr std::string_view kInvalidTtl = "ERR Invalid TTL value, must be >= 0";
 struct RestoreOptions {
   bool replace = false;
   bool absolute = false;
+  std::optional<uint64_t> idle_s;
+  std::optional<uint8_t> frequency;
 };
 
-// IDLETIME and FREQ are checked but have no effect, because nothing is ever evicted.
 std::optional<RestoreOptions> parse_restore_options(Args args, ReplyWriter& reply) {
   RestoreOptions options;
-  bool idle = false;
-  bool frequency = false;
   for (size_t i = 4; i < args.size(); ++i) {
     const bool has_value = i + 1 < args.size();
     if (is_word(args[i], "replace")) {
       options.replace = true;
     } else if (is_word(args[i], "absttl")) {
       options.absolute = true;
-    } else if (is_word(args[i], "idletime") && has_value && !frequency) {
+    } else if (is_word(args[i], "idletime") && has_value && !options.frequency) {
       const std::optional<int64_t> seconds = parse_integer(args[++i], reply);
       if (!seconds) return std::nullopt;
       if (*seconds < 0) {
         reply.error("ERR Invalid IDLETIME value, must be >= 0");
         return std::nullopt;
       }
-      idle = true;
-    } else if (is_word(args[i], "freq") && has_value && !idle) {
+      options.idle_s = static_cast<uint64_t>(*seconds);
+    } else if (is_word(args[i], "freq") && has_value && !options.idle_s) {
       const std::optional<int64_t> count = parse_integer(args[++i], reply);
       if (!count) return std::nullopt;
       if (*count < 0 || *count > 255) {
         reply.error("ERR Invalid FREQ value, must be >= 0 and <= 255");
         return std::nullopt;
       }
-      frequency = true;
+      options.frequency = static_cast<uint8_t>(*count);
     } else {
       reply.error(errors::kSyntax);
       return std::nullopt;
@@ -95,6 +95,9 @@ void restore(Keyspace& keys, Args args, ReplyWriter& reply) {
             .deadline = static_cast<UnixMillis>(deadline),
             .event = events::kRestore,
             .announce_new = false});
+  if (KeyUses* uses = keys.uses(); uses != nullptr && uses->notes_writes(keys.database())) {
+    uses->set(KeyUses::id_of(args[1]), keys.now(), options->idle_s.value_or(0), options->frequency);
+  }
   reply.ok();
 }
 

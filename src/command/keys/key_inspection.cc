@@ -4,6 +4,8 @@
 
 #include "command/families.h"
 #include "command/keys/encoding.h"
+#include "state/cache/cache_rules.h"
+#include "state/cache/key_uses.h"
 #include "state/collection/size.h"
 
 namespace kvorum::command {
@@ -11,11 +13,6 @@ namespace kvorum::command {
 using storage::Record;
 
 namespace {
-
-// What a key takes in the store besides its name and value: its header, and its entry in the order
-// of creation. A deadline has an entry too.
-constexpr size_t kKeyOverheadBytes = 64;
-constexpr size_t kDeadlineOverheadBytes = 32;
 
 // Redis sends no `keymiss` notification for these commands.
 constexpr Keyspace::Miss kQuiet = Keyspace::Miss::kQuiet;
@@ -26,39 +23,71 @@ void object_encoding(Keyspace& keys, Args args, ReplyWriter& reply) {
   record ? reply.bulk(redis_encoding(keys, *record)) : reply.null();
 }
 
-void object_freq(Keyspace& keys, Args args, ReplyWriter& reply) {
-  if (!keys.find_header(args[2], kQuiet)) return reply.null();
-  reply.error(
-      "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
-      "that when switching between policies at runtime LRU and LFU data will take some time to "
-      "adjust.");
+EvictionPolicy policy_of(Keyspace& keys) {
+  return CacheRules::read(keys.view()).value_or(CacheRules()).limit_of(keys.database()).policy;
 }
 
-// Reads do not change the replicated state, so the idle time is unknown.
+// Members differ in what they know of uses, so nothing that is logged may depend on it.
+std::optional<KeyUses::Use> use_of_key(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
+  if (keys.uses() != nullptr && !keys.in_write()) {
+    return keys.uses()->use_of(KeyUses::id_of(key), keys.now());
+  }
+  reply.error("ERR a script that writes cannot ask how a key was used: ask before the script");
+  return std::nullopt;
+}
+
+void object_freq(Keyspace& keys, Args args, ReplyWriter& reply) {
+  if (!keys.find_header(args[2], kQuiet)) return reply.null();
+  if (!goes_by_frequency(policy_of(keys))) {
+    return reply.error(
+        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
+        "that when switching between policies at runtime LRU and LFU data will take some time to "
+        "adjust.");
+  }
+  if (const auto use = use_of_key(keys, args[2], reply)) reply.integer(use->frequency);
+}
+
 void object_idletime(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!keys.find_header(args[2], kQuiet)) return reply.null();
-  reply.error("ERR Idle time is not tracked: reads do not change a key");
+  const EvictionPolicy policy = policy_of(keys);
+  if (policy == EvictionPolicy::kNone) {
+    return reply.error(keys.feature_level().has_caches()
+                           ? "ERR Idle time is not tracked in a database without a maxmemory-policy"
+                           : "ERR Idle time is not tracked: reads do not change a key");
+  }
+  if (goes_by_frequency(policy)) {
+    return reply.error(
+        "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when "
+        "switching between policies at runtime LRU and LFU data will take some time to adjust.");
+  }
+  if (const auto use = use_of_key(keys, args[2], reply)) {
+    reply.integer(static_cast<int64_t>(use->idle_ms / 1000));
+  }
 }
 
 void object_refcount(Keyspace& keys, Args args, ReplyWriter& reply) {
   keys.find_header(args[2], kQuiet) ? reply.integer(1) : reply.null();
 }
 
-void object_help(Keyspace&, Args, ReplyWriter& reply) {
-  static constexpr std::string_view kLines[] = {
+void object_help(Keyspace& keys, Args, ReplyWriter& reply) {
+  // A script in the log may store this reply.
+  const bool tracks = keys.feature_level().has_caches();
+  const std::string_view lines[] = {
       "OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
       "ENCODING <key>",
       "    How Redis would keep the value at <key>: int, embstr, listpack and so on.",
       "FREQ <key>",
-      "    An error: access frequency is not tracked.",
+      tracks ? "    The logarithmic access counter of <key>, with an LFU policy."
+             : "    An error: access frequency is not tracked.",
       "IDLETIME <key>",
-      "    An error: access time is not tracked.",
+      tracks ? "    Seconds since <key> was last used, with any other eviction policy."
+             : "    An error: access time is not tracked.",
       "REFCOUNT <key>",
       "    1 if there is such a key.",
       "HELP",
       "    Print this help.",
   };
-  reply.simple_lines(kLines);
+  reply.simple_lines(lines);
 }
 
 // How many elements of a large collection MEMORY USAGE measures. nullopt: an error reply was
@@ -86,9 +115,7 @@ void memory_usage(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!samples) return;
   const std::optional<Record> record = keys.find_stored(args[2], kQuiet);
   if (!record) return reply.null();
-  // The key is in the table of keys and in the order of creation.
-  uint64_t bytes = 2 * args[2].size() + record->value.size() + kKeyOverheadBytes;
-  if (record->header.deadline != 0) bytes += args[2].size() + kDeadlineOverheadBytes;
+  const uint64_t bytes = bytes_of_key_rows(args[2].size(), *record);
   if (!spend_elements(keys, *samples, reply)) return;
   reply.integer(static_cast<int64_t>(bytes + estimate_element_rows(keys, *record, *samples)));
 }
@@ -148,7 +175,7 @@ constexpr CommandSpec kKeyInspectionRows[] = {
      .group = "generic",
      .since = "4.0.0",
      .complexity = "O(1)",
-     .summary = "Answers that access frequency is not tracked",
+     .summary = "Gives the logarithmic access counter of a key",
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Read{object_freq}},
@@ -160,7 +187,7 @@ constexpr CommandSpec kKeyInspectionRows[] = {
      .group = "generic",
      .since = "2.2.3",
      .complexity = "O(1)",
-     .summary = "Answers that access time is not tracked",
+     .summary = "Gives the seconds since a key was last used",
      .syntax = "key",
      .tips = "nondeterministic_output",
      .handler = Read{object_idletime}},

@@ -107,6 +107,7 @@ void storage_metrics(http::MetricsText& out, const replica::NodeState& state, co
   out.counter("audit_dropped_total", state.audit_dropped,
               "Records that the audit log has dropped.");
   out.counter("expired_keys_total", state.expired_keys, "Keys removed at their deadline.");
+  out.counter("evicted_keys_total", state.evicted_keys, "Keys that caches have evicted.");
   out.counter("wal_written_bytes_total", state.wal_appended_bytes, "Data appended to the log.");
   out.counter("checkpoints_total", state.checkpoints, "Checkpoints taken.");
 }

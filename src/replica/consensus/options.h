@@ -25,6 +25,7 @@ struct RaftStageOptions {
   // How much event history a leader has the state machine keep.
   uint64_t history_bytes_max = 0;
   uint64_t history_age_max_ms = 0;
+  bool begins_history = true;  // false: a state that has never had a history gets none
   // Keeps the feature level from rising, so that an upgrade can be rolled back.
   bool hold_feature_level = false;
   // Learners become voters without an operator's command.

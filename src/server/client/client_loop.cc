@@ -142,7 +142,10 @@ Transactions& ClientLoop::transactions() {
 // Messages
 
 void ClientLoop::post_applied(raft::Index index) {
-  if (blocked_writes_.awaits_applied() || scheduler_.awaits(index.value())) post(Applied{index});
+  if (blocked_writes_.awaits_applied() || scheduler_.awaits(index.value()) ||
+      (number() == 0 && has_to_evict(node().state))) {
+    post(Applied{index});
+  }
 }
 
 void ClientLoop::post_executed(uint64_t batch,

@@ -31,13 +31,14 @@ size_t bytes_of(const LongRead& read) {
 
 class LongReads::Worker final : public Stage {
  public:
-  Worker(LongReads& pool, storage::Store& store, const replica::NodeState& state,
-         const Clock& clock, const RuntimeSettings& settings, replica::ClientGateway& loops)
+  Worker(LongReads& pool, storage::Store& store, replica::NodeState& state, const Clock& clock,
+         const RuntimeSettings& settings, replica::ClientGateway& loops)
       : pool_(pool),
         clock_(clock),
         settings_(settings),
         reader_(store.new_long_reader(), state),
         misses_(state, loops),
+        uses_(state.key_uses),
         random_(clock.wall_us() + pool.workers_.size()) {
     thread_.host(*this);
   }
@@ -54,11 +55,12 @@ class LongReads::Worker final : public Stage {
   SettingsView settings_;
   LocalReader reader_;
   MissNotices misses_;
+  command::KeyUses& uses_;
   uint64_t random_;
   StageThread thread_{"long-reads"};
 };
 
-LongReads::LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
+LongReads::LongReads(storage::Store& store, replica::NodeState& state, const Clock& clock,
                      const RuntimeSettings& settings, replica::ClientGateway& loops,
                      uint32_t threads) {
   while (workers_.size() < threads) {
@@ -129,6 +131,7 @@ void LongReads::Worker::run(LongRead& read) {
     command::Keyspace keys(view, reader_.now(began), splitmix64(random_), misses_.begin());
     const command::ArgumentLimits limits = argument_limits(config, keys.feature_level());
     keys.set_work_limits(work_limits_of(config, keys.feature_level()));
+    keys.set_uses(&uses_, read.touches);
     keys.script().user = read.account->in_scripts();
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,
                                     reply_bytes_max(config), read.protocols);

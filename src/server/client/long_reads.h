@@ -46,6 +46,7 @@ struct LongRead {
   std::vector<resp::Protocol> protocols;  // see data_protocols
   std::vector<command::Watched> watched;
   bool is_transaction = false;
+  bool touches = true;          // false after CLIENT NO-TOUCH
   RunningTransaction commands;  // gets their replies
 
   // The answer.
@@ -81,7 +82,7 @@ class ReadBudget {
 
 class LongReads {
  public:
-  LongReads(storage::Store& store, const replica::NodeState& state, const Clock& clock,
+  LongReads(storage::Store& store, replica::NodeState& state, const Clock& clock,
             const RuntimeSettings& settings, replica::ClientGateway& loops, uint32_t threads);
   ~LongReads();
   LongReads(const LongReads&) = delete;

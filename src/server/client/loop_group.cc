@@ -131,6 +131,11 @@ void LoopGroup::heard(raft::NodeId from, Note note) {
   if (note.kind == NoteKind::kMessages || note.kind == NoteKind::kBundle) {
     return messages_->post_from_peer(from, std::move(note));
   }
+  if (note.kind == NoteKind::kReads) {
+    return loops_[0]->post_task([news = std::move(note.body)](ClientLoop& loop) {
+      loop.node().state.key_uses.hear(news, loop.reader().now(loop.now()));
+    });
+  }
   if (note.kind != NoteKind::kWaiters && note.kind != NoteKind::kRedirects) {
     return pass_survey_note(*this, running_.load(), from, note);
   }

@@ -231,7 +231,9 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
     deliver_all(done, deliver);
     if (!timing_.gathers()) continue;
     timing_.answered(clock_.monotonic());
-    for (const WriteTarget& each : done->targets) timing_.expect(each.session_id);
+    for (const WriteTarget& each : done->targets) {
+      if (!each.own) timing_.expect(each.session_id);
+    }
     for (const WriteTarget& each : targets_) timing_.has_written(each.session_id);
   }
 }

@@ -6,6 +6,7 @@
 
 #include "command/acl/stored_users.h"
 #include "command/families.h"
+#include "command/shared/cache_commands.h"
 #include "command/shared/stored_options.h"
 #include "command/shared/subscriber_counts.h"
 #include "script/commands.h"
@@ -21,6 +22,7 @@ void add_all_rows(command::CommandTable& table) {
   table.add(acl_commands());
   table.add(command::acl::stored_user_commands());
   table.add(command::stored_option_commands());
+  table.add(command::cache_commands());
   table.add(command::subscriber_count_commands());
   table.add(config_commands());
   table.add(command_commands());

@@ -27,11 +27,16 @@ using command::Args;
 using command::CommandSpec;
 
 void config_get(ClientContext& client, Args args) {
-  const auto found = client.node().settings.get(args.subspan(2));
+  auto found = client.node().settings.get(args.subspan(2));
+  client.loop().cluster().cache_settings().show(found);
+  const bool has_no_history =
+      !begins_history(client.config()) && client.node().state.history_max_bytes.load() == 0;
   client.reply().map(found.size());
   for (const auto& [name, value] : found) {
+    const bool is_history_size =
+        config::find_config_name(name) == config::find_path("watch.history.max_bytes");
     client.reply().bulk(name);
-    client.reply().bulk(value);
+    client.reply().bulk(has_no_history && is_history_size ? "0" : value);
   }
 }
 
@@ -64,6 +69,14 @@ Status set_own_options(ClientContext& client, std::vector<RuntimeSettings::Pair>
   return node.settings.set(pairs);
 }
 
+// Of several writes for one command, the reply of the last stands for all.
+std::function<void(std::string)> reply_if_last(ClientContext& client, bool is_last) {
+  if (!is_last) return [](const std::string& /*reply*/) {};
+  return [responder = client.reply_later()](std::string reply) {
+    responder.complete(std::move(reply));
+  };
+}
+
 void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
   Users& users = client.loop().users();
@@ -79,8 +92,12 @@ void config_set(ClientContext& client, Args args) {
   const bool sets_secrets = sets_secret_prefixes(spec, args);
   const auto prefixes =
       sets_secrets ? secrets.wanted_by(client.session(), pairs) : std::vector<std::string>();
-  const Status status = prefixes.and_then(
-      [&](const auto& /*prefixes*/) { return set_own_options(client, pairs, password); });
+  CacheSettings& caches = client.loop().cluster().cache_settings();
+  const auto cache_options = caches.wanted_by(pairs);
+  const Status status = prefixes.and_then([&](const auto& /*prefixes*/) {
+    return cache_options.and_then(
+        [&](const auto& /*options*/) { return set_own_options(client, pairs, password); });
+  });
   std::set<const config::Option*> audited;
   for (const auto& [name, value] : pairs) {
     // An unknown name may be a misplaced secret.
@@ -90,16 +107,15 @@ void config_set(ClientContext& client, Args args) {
   }
   const bool shares_option = status && sets_shared_option(spec, args);
   const bool shares_password = status && password && users.shares_password();
+  if (status && *cache_options) {
+    const bool is_last = !sets_secrets && !shares_option && !shares_password;
+    caches.change(client.session(), **cache_options, reply_if_last(client, is_last));
+    if (is_last) return;
+  }
   if (status && sets_secrets) {
-    // Another write follows, whose reply stands for both.
-    if (shares_option || shares_password) {
-      secrets.replace(client.session(), *prefixes, [](const std::string& /*reply*/) {});
-    } else {
-      return secrets.replace(client.session(), *prefixes,
-                             [responder = client.reply_later()](std::string reply) {
-                               responder.complete(std::move(reply));
-                             });
-    }
+    const bool is_last = !shares_option && !shares_password;
+    secrets.replace(client.session(), *prefixes, reply_if_last(client, is_last));
+    if (is_last) return;
   }
   if (shares_password) {
     if (shares_option) client.loop().cluster().options().share_unanswered(client.session(), args);
@@ -156,6 +172,7 @@ void config_rewrite(ClientContext& client, Args args) {
 }
 
 void config_resetstat(ClientContext& client, Args) {
+  client.node().state.evicted_keys.store(0);
   Responder responder = client.reply_later();
   auto forget = [](ClientLoop& loop) {
     loop.reset_stats();

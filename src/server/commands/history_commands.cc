@@ -227,7 +227,8 @@ bool check_reached(ClientContext& client, EventId id) {
                           lease_covers_view(client.node().state, client.node().clock);
   const storage::AppliedState& state = client.loop().reader().view().applied_state();
   if (!up_to_date || !is_beyond(id, state)) return true;
-  client.reply().error(fmt::format("COMPACTED oldest id is {}", state.history.floor));
+  client.reply().error(
+      compacted_error(client.loop().reader().view(), client.session().database, client.config()));
   return false;
 }
 

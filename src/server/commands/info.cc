@@ -80,6 +80,22 @@ void clients_section(Report& report) {
   report.field("watching_clients", report.stats.watching_transactions);
 }
 
+// Job queues look here to learn whether their keys are safe, so it is about the client's database.
+void cache_fields(Report& report) {
+  const command::Caches& caches = report.request.caches;
+  CacheLimit limit = caches.rules.limit_of(report.request.database);
+  if (limit.policy == EvictionPolicy::kNone) limit.max_bytes = report.config.cache.max_bytes;
+  report.field("maxmemory", limit.max_bytes);
+  report.field("maxmemory_human", human_bytes(limit.max_bytes));
+  report.field("maxmemory_policy", policy_name(limit.policy));
+  for (const command::CachePool& pool : caches.pools()) {
+    report.field(pool.database ? fmt::format("cache_db{}", *pool.database) : "cache_shared",
+                 fmt::format("policy={},max_bytes={},bytes={},keys={},evictable={},counting={}",
+                             policy_name(pool.limit.policy), pool.limit.max_bytes, pool.bytes,
+                             pool.evictable + pool.kept, pool.evictable, pool.is_counting ? 1 : 0));
+  }
+}
+
 void memory_section(Report& report) {
   uint64_t used = allocated_bytes();
   uint64_t resident = process_memory("VmRSS");
@@ -95,9 +111,7 @@ void memory_section(Report& report) {
   report.field("used_memory_peak_human", human_bytes(peak));
   report.field("total_system_memory", physical);
   report.field("total_system_memory_human", human_bytes(physical));
-  report.field("maxmemory", report.config.redis.maxmemory);
-  report.field("maxmemory_human", human_bytes(report.config.redis.maxmemory));
-  report.field("maxmemory_policy", "noeviction");
+  cache_fields(report);
   report.field(
       "mem_fragmentation_ratio",
       fmt::format("{:.2f}",
@@ -156,7 +170,7 @@ void stats_section(Report& report) {
   report.field("sync_partial_ok", 0);
   report.field("sync_partial_err", 0);
   report.field("expired_keys", report.node.state.expired_keys.load());
-  report.field("evicted_keys", 0);
+  report.field("evicted_keys", report.node.state.evicted_keys.load());
   report.field("evicted_clients", report.stats.closed_for_memory);
   report.field("keyspace_hits", report.stats.keyspace_hits);
   report.field("keyspace_misses", report.stats.keyspace_misses);

@@ -12,6 +12,7 @@
 
 #include "server/loop_stats.h"
 #include "server/node_services.h"
+#include "state/cache/caches.h"
 #include "state/databases.h"
 
 namespace kvorum::server {
@@ -21,6 +22,8 @@ struct InfoRequest {
   std::vector<std::string> sections;
   std::vector<std::pair<uint32_t, command::Databases::Counts>> databases;  // those with keys
   std::shared_ptr<const Topology> topology;                                // only if shows_role()
+  command::Caches caches;
+  uint32_t database = 0;  // that the client has selected
 };
 
 bool shows_role(const InfoRequest& request);

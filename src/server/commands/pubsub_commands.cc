@@ -13,6 +13,7 @@
 #include "server/client/cluster/cluster_share.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
+#include "server/watch/history_scan.h"
 #include "server/watch/state_transfer.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
@@ -102,9 +103,10 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
     client.reply().error("TRYAGAIN the user's permissions have changed; repeat FETCHALL");
     return false;
   }
-  const storage::HistoryState& history = client.loop().reader().view().applied_state().history;
-  if (channel->after && *channel->after < history.floor) {
-    client.reply().error(fmt::format("COMPACTED oldest id is {}", history.floor));
+  storage::View& view = client.loop().reader().view();
+  const storage::HistoryState& history = view.applied_state().history;
+  if (channel->after && *channel->after < history_floor(view, client.session().database)) {
+    client.reply().error(compacted_error(view, client.session().database, client.config()));
     return false;
   }
   subscription.watch = true;

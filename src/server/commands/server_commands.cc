@@ -12,6 +12,7 @@
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
@@ -41,6 +42,8 @@ void info(ClientContext& client, Args args) {
       if (counts.keys != 0) request.databases.emplace_back(database, counts);
     }
   }));
+  request.caches = client.loop().cluster().cache_settings().caches();
+  request.database = client.session().database;
   Responder responder = client.reply_later();
   node.loops.gather<LoopStats>(
       client.loop(), [](ClientLoop& loop) { return loop.collect_stats(); },

@@ -41,6 +41,7 @@ struct Subscription {
   bool marked = false;                    // gets `sync` marks that tell how far it has come
   bool marked_first = false;              // gets a mark with its start before any change
   std::optional<EventId> marked_through;  // the id of its latest `sync` mark
+  EventId lost_through;                   // it knows that it has missed changes up to this one
   uint64_t number = 0;                    // counts the watches of its session in their order
   bool from_now = false;                  // `after` is chosen when the feed gets it
   std::shared_ptr<StateTransfer> state;   // only for `@state`

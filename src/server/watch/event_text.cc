@@ -37,6 +37,8 @@ NotifyFlags::Bit notify_bit(command::NotifyClass notify) {
       return NotifyFlags::kZset;
     case command::NotifyClass::kExpired:
       return NotifyFlags::kExpired;
+    case command::NotifyClass::kEvicted:
+      return NotifyFlags::kEvicted;
     case command::NotifyClass::kStream:
       return NotifyFlags::kStream;
     case command::NotifyClass::kKeyMiss:

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "state/cache/caches.h"
 #include "state/databases.h"
 
 namespace kvorum::server {
@@ -30,6 +31,7 @@ struct HistoryScan::Slice {
   const Take& take;
   const NeedsValue& needs_value;
   command::HistoryValues& values;
+  command::Caches caches;
   bool rebuilt_any = false;
   bool ended = false;  // no further events are wanted
   bool cut = false;    // the rest is left for a newer view
@@ -37,6 +39,7 @@ struct HistoryScan::Slice {
 
   // False if no further events are wanted, or if this one is left for a newer view.
   bool pass(const command::HistoryEvent& event) {
+    if (event.id <= caches.floor_of(command::split_key(event.key).database)) return true;
     if (event.delta.empty()) return pass_qualified(event);
     if (needs_value && !needs_value(event.key)) return take(event);
     command::HistoryEvent whole = event;
@@ -84,6 +87,33 @@ bool is_beyond(EventId id, const storage::AppliedState& state) {
   return id.change != 0 && id.change != UINT32_MAX;
 }
 
+EventId history_floor(storage::View& view, uint32_t database) {
+  const EventId floor = command::Caches::read(view).floor_of(database);
+  return std::max(floor, view.applied_state().history.floor);
+}
+
+std::string compacted_error(storage::View& view, uint32_t database, const Config& config) {
+  const EventId floor = history_floor(view, database);
+  const command::CacheRules rules = command::Caches::read(view).rules;
+  std::string reason;
+  if (view.applied_state().history.max_bytes == 0 && config.watch.history.max_bytes != 0) {
+    reason = "no history is kept unless watch.history.max_bytes is set";
+  }
+  if (rules.is_cache(database)) {
+    reason =
+        fmt::format("a cache ({}) keeps no history, whatever watch.history.max_bytes is",
+                    rules.own_limit(database) != nullptr ? "cache.databases" : "maxmemory-policy");
+  }
+  if (reason.empty()) return fmt::format("COMPACTED oldest id is {}", floor);
+  return fmt::format(
+      "COMPACTED oldest id is {0} because {1}: read the keys again, and watch from {0}", floor,
+      reason);
+}
+
+EventId HistoryScan::floor_in(storage::View& view) const {
+  return database_ ? history_floor(view, *database_) : view.applied_state().history.floor;
+}
+
 HistoryScan HistoryScan::forward(EventId after, EventId through, std::optional<EventId> needed) {
   return {true, after, through, needed};
 }
@@ -108,8 +138,14 @@ HistoryScan::Stop HistoryScan::advance(storage::View& view, const storage::Reade
                                        size_t& budget, const Take& take,
                                        const NeedsValue& needs_value,
                                        command::HistoryValues* values) {
-  const EventId floor = view.applied_state().history.floor;
-  Slice slice{view, reader, budget, take, needs_value, values != nullptr ? *values : values_};
+  const EventId floor = floor_in(view);
+  Slice slice{view,
+              reader,
+              budget,
+              take,
+              needs_value,
+              values != nullptr ? *values : values_,
+              command::Caches::read(view)};
   if (!forwards_) return advance_backward(slice, floor);
   if (!skip(floor)) return Stop::kCompacted;
   return advance_forward(slice);

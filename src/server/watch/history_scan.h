@@ -9,10 +9,12 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/event_id.h"
+#include "config/config.h"
 #include "state/history.h"
 #include "state/history_values.h"
 #include "storage/store/store.h"
@@ -23,6 +25,11 @@ namespace kvorum::server {
 // revision also stand for the revision itself.
 bool is_beyond(EventId id, const storage::AppliedState& state);
 
+// The history has all events of this database after the result, and none before.
+EventId history_floor(storage::View& view, uint32_t database);
+// For a client that needs events before that. Clients take the last word as the id.
+std::string compacted_error(storage::View& view, uint32_t database, const Config& config);
+
 class HistoryScan {
  public:
   // Reads the events after `after`, up to `through`. If `needed` is set, the history must be
@@ -30,6 +37,11 @@ class HistoryScan {
   static HistoryScan forward(EventId after, EventId through, std::optional<EventId> needed);
   // Reads from `through` back to `from`, both included.
   static HistoryScan backward(EventId from, EventId through, std::optional<EventId> needed);
+
+  // The scan is for one database, so the floor of that one applies. Otherwise it silently lacks
+  // the events of caches.
+  void set_database(uint32_t database) { database_ = database; }
+  EventId floor_in(storage::View& view) const;
 
   enum class Stop : uint8_t {
     kEnd,        // everything was read, or no more is wanted
@@ -79,6 +91,7 @@ class HistoryScan {
   EventId from_;  // for a backward scan
   EventId through_;
   std::optional<EventId> needed_;
+  std::optional<uint32_t> database_;
   EventId floor_;
   std::vector<command::HistoryEvent> reversed_;  // events of one row
   command::HistoryValues values_;

@@ -23,6 +23,7 @@ class LaggingWatchers {
   // Those that the pass has not taken in.
   size_t waiting() const { return waiting_.size(); }
 
+  bool has(const Session& session) const { return places_.contains(&session); }
   void add(Session& session);
   // Does nothing if it is not here. Call this before its watches or its position change.
   void remove(Session& session);

@@ -37,7 +37,8 @@ Tells what_it_tells(const command::HistoryEvent& event, bool replayed) {
   using enum command::NotifyClass;
   const command::EventKind& kind = events::first_of(*event.kind);
   const auto is = [&kind](const auto&... any) { return ((kind.number == any.number) || ...); };
-  if (is(events::kDel, events::kFlushed, events::kExpired, events::kRenameFrom, events::kMoveFrom))
+  if (is(events::kDel, events::kFlushed, events::kExpired, events::kEvicted, events::kRenameFrom,
+         events::kMoveFrom))
     return Tells::kAll;
   if (is(events::kExpire, events::kPersist, events::kXTrim) || kind.name.starts_with("xgroup"))
     return Tells::kPart;

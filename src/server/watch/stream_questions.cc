@@ -67,7 +67,7 @@ bool NamedKeys::have(std::string_view key) const {
 
 HistoryScan::Stop StreamQuestion::take_slice(HistoryScan& scan, storage::View& view,
                                              const storage::Reader& reader, size_t& budget) {
-  if (scan.is_overtaken(view.applied_state().history.floor) && !start_over()) {
+  if (scan.is_overtaken(scan.floor_in(view)) && !start_over()) {
     return HistoryScan::Stop::kEnd;
   }
   return scan.advance(

@@ -19,6 +19,7 @@
 #include "server/session/session.h"
 #include "server/watch/lagging_watchers.h"
 #include "server/watch/pubsub.h"
+#include "state/cache/caches.h"
 #include "state/event.h"
 #include "state/history.h"
 #include "state/history_values.h"
@@ -119,6 +120,7 @@ class WatchFeed {
     EventId floor;
     EventId end;
     size_t budget = 0;
+    command::Caches caches = {};  // for their floors
   };
   enum class Stop : uint8_t { kEnd, kBudget, kFull };
   using Visit = std::function<bool(const command::HistoryEvent& event)>;
@@ -153,6 +155,9 @@ class WatchFeed {
   void go_live(Session& session, EventId end);
   void lose(EventId floor);
   void lose(Session& session, EventId floor);
+  void lose(Subscription& watch, EventId position, EventId floor);
+  void lose_cached(const Past& past);
+  void lose_cached(Session& session, EventId position, const Past& past);
 
   // In watch_feed_states.cc.
   struct StateSource;
@@ -168,7 +173,8 @@ class WatchFeed {
   // The feed's position, and the revision that is complete there.
   EventId position_;
   uint64_t revision_ = 0;
-  bool behind_ = false;  // changes after the position must be read from the history
+  EventId cache_gap_through_;  // the sink knows of the missed changes of caches up to this one
+  bool behind_ = false;        // changes after the position must be read from the history
   // Notices that the feed has not reached yet, by the id of the change that they precede.
   struct Notice {
     const command::EventKind* kind = nullptr;

@@ -6,6 +6,7 @@
 
 #include "server/watch/history_scan.h"
 #include "server/watch/watch_feed.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -21,6 +22,8 @@ constexpr size_t kSharedMessagesMax = 100'000;
 void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, size_t budget) {
   const storage::AppliedState& state = view.applied_state();
   Past past{view, reader, state.revision, state.history.floor, state.history.last, budget};
+  past.caches = command::Caches::read(view);
+  lose_cached(past);
   if (behind_) feed_from_history(past);
   for (Session* session : std::exchange(ready_, {})) {
     session->watcher.queued = false;
@@ -88,13 +91,44 @@ void WatchFeed::lose(EventId floor) {
 void WatchFeed::lose(Session& session, EventId floor) {
   Watcher& watcher = session.watcher;
   mark_start(session);
-  for (Subscription* watch : watcher.all) {
-    const EventId seen = std::max(watcher.position, watcher.begin_of(*watch));
-    if (seen >= floor) continue;
-    watch->state != nullptr ? start_over(*watch) : sink_.mark(*watch, WatchMark::kLost, seen);
-  }
+  for (Subscription* watch : watcher.all) lose(*watch, watcher.position, floor);
   watcher.unmarked = watcher.marked;
   watcher.position = floor;
+}
+
+// The watch's session has got everything up to `position`.
+void WatchFeed::lose(Subscription& watch, EventId position, EventId floor) {
+  Watcher& watcher = watch.session->watcher;
+  const EventId seen = std::max({position, watcher.begin_of(watch), watch.lost_through});
+  if (seen >= floor) return;
+  mark_start(*watch.session);
+  watch.state != nullptr ? start_over(watch) : sink_.mark(watch, WatchMark::kLost, seen);
+  watch.lost_through = floor;
+  if (watch.marked) watcher.unmarked.insert(&watch);
+}
+
+// The history passes over the changes of caches. This tells those whose position it is about to
+// move. needs_history() tells a watcher that begins to read it.
+void WatchFeed::lose_cached(const Past& past) {
+  const EventId floor = past.caches.highest_floor();
+  if (floor == EventId{} || (!behind_ && lagging_.size() == 0)) return;
+  for (Session* session : sessions_) {
+    const Watcher& watcher = session->watcher;
+    if (lagging_.has(*session)) lose_cached(*session, watcher.position, past);
+    if (behind_ && !watcher.behind)
+      lose_cached(*session, std::max(position_, watcher.position), past);
+  }
+  if (behind_ && std::max(position_, cache_gap_through_) < floor) {
+    cache_gap_through_ = floor;
+    sink_.gap();
+  }
+}
+
+void WatchFeed::lose_cached(Session& session, EventId position, const Past& past) {
+  if (position >= past.caches.highest_floor()) return;
+  for (Subscription* watch : session.watcher.all) {
+    lose(*watch, position, past.caches.floor_of(command::split_key(watch->target).database));
+  }
 }
 
 // Does all that needs no rows. False also if it has to wait for on_room().
@@ -103,6 +137,7 @@ bool WatchFeed::needs_history(Session& session, const Past& past) {
   if (watcher.behind && !sink_.has_room(session)) return false;
   mark_start(session);
   if (!watcher.behind) return false;
+  lose_cached(session, watcher.position, past);
   if (watcher.position < past.floor) lose(session, past.floor);
   if (watcher.position < past.end) return true;
   go_live(session, past.end);

@@ -169,10 +169,14 @@ std::string expire_fields_row(std::string_view stored_name, UnixMillis deadline)
   return row;
 }
 
-void abandon_body(Keyspace& keys, EventId body) {
+std::string abandoned_body_row(EventId body) {
   std::string row = due_row(kAnyTime, DueWork::kRemoveBody);
   append_body_id(row, body);
-  keys.put_element(row, {});
+  return row;
+}
+
+void abandon_body(Keyspace& keys, EventId body) {
+  keys.put_element(abandoned_body_row(body), {});
 }
 
 void abandon_rows(Keyspace& keys, const std::string& from, std::string_view until) {

@@ -47,6 +47,7 @@ std::string expire_fields_row(std::string_view stored_name, UnixMillis deadline)
 
 // Records that the rows of a body are no longer needed.
 void abandon_body(Keyspace& keys, EventId body);
+std::string abandoned_body_row(EventId body);
 
 // The same for the rows from one key to another, which is not included. No two pieces of such work
 // may end at the same key.

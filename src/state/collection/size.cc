@@ -116,6 +116,13 @@ uint64_t stream_rows(Keyspace& keys, std::string_view stored, uint64_t samples) 
 
 }  // namespace
 
+uint64_t bytes_of_key_rows(size_t key_bytes, const storage::Record& record) {
+  constexpr uint64_t kKeyOverheadBytes = 64;
+  constexpr uint64_t kDeadlineOverheadBytes = 32;
+  return 2 * key_bytes + record.value.size() + kKeyOverheadBytes +
+         (record.header.deadline != 0 ? key_bytes + kDeadlineOverheadBytes : 0);
+}
+
 uint64_t estimate_element_rows(Keyspace& keys, const storage::Record& record, uint64_t samples) {
   using storage::ValueType;
   const ValueType type = record.header.type;

@@ -25,8 +25,10 @@ enum class NoteKind : uint8_t {
   // Only below kOneOrder.
   kBundle,   // published messages
   kFlushed,  // the answer to survey::kFlush, which must not overtake those
+  // Since feature level 11.
+  kReads,  // see command::KeyUses. It is not sent again
 };
-inline constexpr size_t kNoteKinds = static_cast<size_t>(NoteKind::kFlushed) + 1;
+inline constexpr size_t kNoteKinds = static_cast<size_t>(NoteKind::kReads) + 1;
 
 // A longer note takes the bulk connection, so below level 11 later notes may overtake it.
 inline constexpr size_t kOrderedNoteBytesMax = 64 << 10;

@@ -13,6 +13,12 @@
 
 namespace kvorum::server {
 
+namespace {
+
+constexpr size_t kReadsInNote = 4096;
+
+}  // namespace
+
 ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
                            WriteBatcher& writes, Subscribers& subscribers,
                            TrackingRedirects& redirects)
@@ -21,6 +27,8 @@ ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalRead
       surveys_(loop_),
       options_(loop_),
       secrets_(loop_),
+      cache_settings_(context, reader, writes_),
+      evictor_(context, reader, writes_),
       reports_(context, writes_, surveys_),
       dead_reporters_(context, writes_, surveys_),
       publisher_(context) {
@@ -74,10 +82,22 @@ uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard)
 }
 
 void ClusterShare::finish_turn() {
-  if (loop_.context.number == 0) loop_.context.loops.messages().finish_turn();
+  if (loop_.context.number == 0) {
+    loop_.context.loops.messages().finish_turn();
+    evictor_.finish_turn();
+    tell_of_reads(kReadsInNote);
+  }
   publisher_.send();
   refresh();
   reports_.finish_turn(reporters_);
+}
+
+// All members hear of them, because any may be the next to choose victims.
+void ClusterShare::tell_of_reads(size_t reads_min) {
+  command::KeyUses& uses = loop_.context.node.state.key_uses;
+  while (uses.news_waiting() >= reads_min) {
+    loop_.context.loops.channel().broadcast({NoteKind::kReads, uses.take_news(kReadsInNote)});
+  }
 }
 
 void ClusterShare::look_after() {
@@ -88,6 +108,8 @@ void ClusterShare::look_after() {
   receivers_.clear();  // links come and go
   surveys_.look_after();
   if (loop_.context.number != 0) return;
+  cache_settings_.look_after();
+  tell_of_reads(1);
   dead_reporters_.look(reporters_);
   loop_.context.loops.messages().look_after();
   loop_.context.loops.channel().look_after();

@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "base/string_hash.h"
+#include "server/client/cache/cache_settings.h"
+#include "server/client/cache/evictor.h"
 #include "server/client/cluster/cluster_parts.h"
 #include "server/client/cluster/dead_reporters.h"
 #include "server/client/cluster/own_writes.h"
@@ -33,6 +35,7 @@ class ClusterShare {
   ClusterParts& parts() { return loop_; }
   SharedOptions& options() { return options_; }
   SecretPrefixes& secrets() { return secrets_; }
+  CacheSettings& cache_settings() { return cache_settings_; }
   SubscriberReports& reports() { return reports_; }
   Publisher& publisher() { return publisher_; }
 
@@ -47,11 +50,15 @@ class ClusterShare {
   void look_after();
 
  private:
+  void tell_of_reads(size_t reads_min);
+
   ClusterParts loop_;
   OwnWrites writes_;
   Surveys surveys_;
   SharedOptions options_;
   SecretPrefixes secrets_;
+  CacheSettings cache_settings_;
+  Evictor evictor_;
   SubscriberReports reports_;
   DeadReporters dead_reporters_;
   Publisher publisher_;

@@ -22,10 +22,12 @@ class OwnWrites {
   // `caller`: see WriteBatcher::set_caller(), if a client has asked for it.
   void send(const std::vector<std::string>& words, Done done,
             std::string_view caller = command::acl::kNodeAsCaller) {
-    const std::vector<std::string_view> args(words.begin(), words.end());
-    waiting_.push_back(std::move(done));
     batcher_.set_caller(caller);
-    batcher_.add({.own = true}, resp::Protocol::kResp2, args);
+    add({.own = true}, words, std::move(done));
+  }
+  // For a command that takes little time: see command::is_brief().
+  void send_brief(const std::vector<std::string>& words, Done done) {
+    add({.own = true, .brief = true}, words, std::move(done));
   }
   // For the oldest write in flight.
   void answered(std::string_view reply) {
@@ -35,6 +37,12 @@ class OwnWrites {
   }
 
  private:
+  void add(const WriteTarget& target, const std::vector<std::string>& words, Done done) {
+    const std::vector<std::string_view> args(words.begin(), words.end());
+    waiting_.push_back(std::move(done));
+    batcher_.add(target, resp::Protocol::kResp2, args);
+  }
+
   WriteBatcher& batcher_;
   std::deque<Done> waiting_;
 };

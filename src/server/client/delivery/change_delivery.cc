@@ -59,11 +59,15 @@ bool ChangeDelivery::is_short_of_memory() const {
 }
 
 // A burst must not make a good reader fall behind if the history lacks the values of secret keys,
-// or if its state would start over because there is no history.
+// or if it would lose changes because there is no history. An operator who has turned the history
+// off has chosen that, unless a state would start over.
 bool ChangeDelivery::must_stay_live(const Session& session) const {
   if (session.watcher.behind) return false;
-  return !loop_.config().watch.history.secret_prefixes.empty() ||
-         (session.watcher.states > 0 && loop_.node.state.history_max_bytes.load() == 0);
+  const Config::Watch::History& history = loop_.config().watch.history;
+  const replica::NodeState& state = loop_.node.state;
+  if (!history.secret_prefixes.empty() || state.has_cache.load()) return true;
+  return state.history_max_bytes.load() == 0 &&
+         (session.watcher.states > 0 || history.max_bytes != 0);
 }
 
 size_t ChangeDelivery::unsent_bytes_max(bool stays_live) const {
@@ -172,9 +176,12 @@ void ChangeDelivery::notice(const command::HistoryEvent& notice) {
 void ChangeDelivery::gap() {
   tracking_.lost();
   scheduler_.note_gap();
+  if (loop_.now() < next_gap_warning_) return;
+  next_gap_warning_ = loop_.now() + std::chrono::minutes(1);
   log_warning(
       "changes were compacted before this node could tell its clients: watches were told `lost`, "
-      "keyspace notifications are missing; raise watch.history.max_bytes or watch.history.max_age");
+      "keyspace notifications are missing; raise watch.history.max_bytes or watch.history.max_age, "
+      "or for a cache watch.event_queue_size");
 }
 
 void ChangeDelivery::notify_keyspace(const command::HistoryEvent& event) {

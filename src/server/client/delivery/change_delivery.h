@@ -65,6 +65,7 @@ class ChangeDelivery final : public WatchSink {
   ClientTracking& tracking_;
   Scheduler& scheduler_;
   Monotonic progress_marked_at_{0};
+  Monotonic next_gap_warning_{0};
   std::optional<command::Databases::ByNumber<uint32_t>>
       moved_spaces_;  // as notice_swaps() last saw them
   EventText text_;    // of the event delivered last

@@ -13,6 +13,7 @@
 namespace kvorum::server {
 
 class ClusterShare;
+class CacheSettings;
 class SecretPrefixes;
 
 class InputPacing;
@@ -75,6 +76,7 @@ class Dispatch {
   LocalReader& reader_;
   WriteBatcher& writes_;
   SecretPrefixes& secrets_;
+  CacheSettings& cache_settings_;
 
   // In this order because later parts use earlier ones.
   WritingScripts writing_scripts_;

@@ -31,18 +31,6 @@ uint64_t growth_of(const Session& session) {
   return pipeline.growth_request >= session.requests.first() ? pipeline.growth_bytes : 0;
 }
 
-// The reply to a GET is about as long as its value, which need not be copied to find that out.
-std::optional<size_t> get_reply_bytes(command::Keyspace& keys, const Call& call) {
-  constexpr size_t kFramingBytes = 16;
-  if (call.spec->name != "get") return std::nullopt;
-  keys.select(command::split_key(call.args[0]).database);
-  const std::optional<storage::Record> record = keys.find_stored(call.args[1]);
-  if (!record) return kFramingBytes;
-  const bool is_plain = record->header.type == storage::ValueType::kString &&
-                        record->value.size() < kRiderReplyBytesMax / 2;
-  return is_plain ? std::optional(record->value.size() + kFramingBytes) : std::nullopt;
-}
-
 }  // namespace
 
 WriteTarget Pipelining::enqueue(Session& session, const Call& call) {
@@ -155,9 +143,11 @@ bool Pipelining::write_follows(Session& session) {
 std::optional<uint64_t> Pipelining::weigh(Session& session, std::span<const Call> calls) {
   const CommandLimits& limits = context_.limits(context_.feature_level());
   resp::ReplyWriter reply(tried_reply_, session.protocol, kRiderReplyBytesMax);
+  reply.count_strings();
   uint64_t weight = 0;
   const ShortReads::Looked looked = short_reads_.read(session, [&](command::Keyspace& keys) {
     tried_reply_.clear();
+    keys.set_uses(keys.uses(), false);
     trace_.begin(false);
     keys.script().trace = &trace_;
     weight = kRiderOverheadBytes + keys.steps_left();
@@ -165,14 +155,12 @@ std::optional<uint64_t> Pipelining::weigh(Session& session, std::span<const Call
       if (!command::admissible(*call.spec, call.args, limits.arguments(), reply)) reply.leave_out();
       if (reply.incomplete()) break;
       for (const std::string_view arg : call.args) weight += arg.size() + 1;
-      const auto bytes = calls.size() == 1 ? get_reply_bytes(keys, call) : std::nullopt;
-      weight += bytes.value_or(0);
-      if (!bytes) command::run_read(command::read_of(*call.spec), keys, call.args, reply);
+      command::run_read(command::read_of(*call.spec), keys, call.args, reply);
     }
     weight -= keys.steps_left();
   });
   short_reads_.misses().forget();
-  weight += tried_reply_.size();
+  weight += tried_reply_.size() + reply.counted_bytes();
   const uint64_t expected = std::max(weight, growth_of(session));
   const uint64_t loop_max = std::min<uint64_t>(kLoopRidingBytesMax, limits.reply_bytes() / 2);
   if (looked == ShortReads::Looked::kWhole && !reply.incomplete() &&
@@ -194,6 +182,7 @@ bool Pipelining::ride(Session& session, const Call& call, std::span<const Call> 
   session.pipeline.riding_bytes += target.riding_bytes;
   command::Rider rider{.protocol = session.protocol,
                        .transaction = target.transaction,
+                       .touches = !session.info.no_touch,
                        .expected_bytes = target.riding_bytes};
   if (const command::acl::User* user = session.account->in_scripts()) {
     rider.user = {session.account, user};

@@ -33,6 +33,7 @@ ShortReads::ShortReads(const LoopContext& context, LocalReader& reader, Answers&
 void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
   keys.set_work_limits(context_.limits(keys.feature_level()).work());
   keys.script().user = session.account->in_scripts();
+  keys.set_uses(&context_.node.state.key_uses, !session.info.no_touch);
   budget_.limit(keys);
 }
 
@@ -53,6 +54,7 @@ bool ShortReads::pass_on(Session& session, std::unique_ptr<LongRead> read) {
   read->account = session.account;
   read->since = context_.node.clock.monotonic();
   read->protocol = session.protocol;
+  read->touches = !session.info.no_touch;
   if (!context_.node.long_reads.post(std::move(read))) return false;
   CHECK(session.requests.empty(), "a long read overtakes a request");
   hold_up(session).local->long_read = std::move(waits);

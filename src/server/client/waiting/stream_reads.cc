@@ -17,10 +17,13 @@ class StreamReads::Job final : public Waiter, public std::enable_shared_from_thi
   Job(StreamReads& reads, const Session& session, HistoryScan history,
       std::unique_ptr<StreamQuestion> asked)
       : request{session.reference(), session.requests.end()},
+        database(session.database),
         scan(std::move(history)),
         question(std::move(asked)),
         reads_(reads),
-        protocol_(session.protocol) {}
+        protocol_(session.protocol) {
+    scan.set_database(database);
+  }
 
   bool may_block() const { return read != nullptr && !read->found() && !cancelled; }
   // From now on it takes the changes as they pass.
@@ -65,6 +68,7 @@ class StreamReads::Job final : public Waiter, public std::enable_shared_from_thi
   void write_timeout(resp::ReplyWriter& reply) const override { question->answer(scan, reply); }
 
   const RequestId request;
+  const uint32_t database;
   HistoryScan scan;
   const std::unique_ptr<StreamQuestion> question;
   ReadQuestion* read = nullptr;  // the question, if it may block
@@ -126,8 +130,7 @@ void StreamReads::serve(const std::shared_ptr<Job>& job, size_t& budget) {
   if (job->may_block()) job->scan.extend(view.applied_state().history.last);
   const HistoryScan::Stop stop =
       job->question->take_slice(job->scan, view, reader_.reader(), budget);
-  if (stop == HistoryScan::Stop::kCompacted)
-    return refuse_compacted(*job, view.applied_state().history.floor);
+  if (stop == HistoryScan::Stop::kCompacted) return refuse_compacted(*job);
   if (stop != HistoryScan::Stop::kEnd) return scanning_.push_back(job);
   if (job->may_block()) {
     return subscribers_.feed().position() <= job->scan.position() ? job->listen()
@@ -139,8 +142,9 @@ void StreamReads::serve(const std::shared_ptr<Job>& job, size_t& budget) {
   scheduler_.finish_cancelled(job->request);
 }
 
-void StreamReads::refuse_compacted(Job& job, EventId floor) {
-  std::string error = fmt::format("-COMPACTED oldest id is {}\r\n", floor);
+void StreamReads::refuse_compacted(Job& job) {
+  std::string error =
+      fmt::format("-{}\r\n", compacted_error(reader_.view(), job.database, loop_.config()));
   loop_.stats.note_error(error);
   job.end();
   scheduler_.finish(job.request, std::move(error));
@@ -150,7 +154,7 @@ void StreamReads::refuse_foreign(const storage::AppliedState& state, Monotonic c
   for (const auto& [job, since] : std::exchange(ahead_, {})) {
     if (job->ended || !is_beyond(job->read->newest_start(), state)) continue;
     if (since < complete_at) {
-      refuse_compacted(*job, state.history.floor);
+      refuse_compacted(*job);
     } else {
       ahead_.emplace_back(job, since);
     }

@@ -51,7 +51,7 @@ class StreamReads {
   class Job;
 
   void serve(const std::shared_ptr<Job>& job, size_t& budget);
-  void refuse_compacted(Job& job, EventId floor);
+  void refuse_compacted(Job& job);
   void count_blocking(bool added);
 
   LoopContext& loop_;

@@ -1,0 +1,86 @@
+#include "command/shared/cache_commands.h"
+
+#include <algorithm>
+
+#include "base/parse_number.h"
+#include "command/parse.h"
+#include "command/shared/cache_reports.h"
+#include "state/cache/cache_keeper.h"
+#include "state/database.h"
+#include "state/keyspace.h"
+
+namespace kvorum::command {
+namespace {
+
+void hear_cache_report(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  const std::optional<CacheReport> report = CacheReport::decode(args[1]);
+  if (!report) return reply.error(errors::kSyntax);
+  ReportedCaches reported = ReportedCaches::read(keys.view());
+  reported.hear(*report, *keys.view().applied_state().configuration);
+  keys.put_element(ReportedCaches::row(), reported.encode_starts());
+  keys.cache_keeper().set_rules(reported.rules(), keys.last_finished_change());
+  reply.ok();
+}
+
+void count_cache(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  const std::optional<uint64_t> keys_max = parse_number<uint64_t>(args[1]);
+  if (!keys_max) return reply.error(errors::kSyntax);
+  keys.cache_keeper().count_more(keys, *keys_max);
+  reply.ok();
+}
+
+void evict_keys(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  const std::optional<uint64_t> revision = parse_number<uint64_t>(args[1]);
+  if (!revision) return reply.error(errors::kSyntax);
+  CacheKeeper& keeper = keys.cache_keeper();
+  const Args victims = args.subspan(2);
+  for (size_t i = 0; i < victims.size(); ++i) {
+    if (i % storage::View::kExpectedMax == 0) keys.expect(victims.subspan(i));
+    const auto [database, name] = split_key(victims[i]);
+    if (!keeper.is_cache(database)) continue;
+    const CachePool pool = keeper.caches().pool_of(database);
+    if (pool.excess_bytes() == 0) continue;
+    const std::optional<storage::KeyHeader> header = keys.keys().header(victims[i]);
+    if (!header || (header->modified.revision > *revision && !pool.is_overflowing()) ||
+        !keeper.caches().rules.may_evict(database, name, header->deadline != 0)) {
+      continue;
+    }
+    keys.due(*header) ? keys.expire(victims[i]) : keys.evict(victims[i], *header);
+    keeper.settle(keys);
+  }
+  reply.ok();
+}
+
+constexpr CommandSpec kCacheRows[] = {
+    {.name = "cacheoptions",
+     .arity = 2,
+     .flags = kFlagOnlyInLog | kFlagChangesShared | kFlagNoSlowlog,
+     .handler = Write{hear_cache_report},
+     .level = kCaches},
+    {.name = "countcache",
+     .arity = 2,
+     .flags = kFlagOnlyInLog | kFlagNoSlowlog,
+     .handler = Write{count_cache},
+     .level = kCaches},
+    {.name = "evict",
+     .arity = -3,
+     .flags = kFlagOnlyInLog | kFlagNoSlowlog | kFlagFast,
+     .handler = Write{evict_keys},
+     .level = kCaches},
+};
+
+}  // namespace
+
+bool adds_to_full_cache(Keyspace& keys, const CommandSpec& spec, Args args) {
+  if (!keys.has_cache() || !has_flag(spec, kFlagDenyOom) || runs_script(spec)) return false;
+  // Such as ZUNIONSTORE, whose first argument is its target.
+  const auto target = static_cast<size_t>(std::max(spec.keys.first, 1));
+  return has_flag(spec, kFlagWrite) && target < args.size() &&
+         keys.cache_keeper().lacks_room_for(args[target]);
+}
+
+std::span<const CommandSpec> cache_commands() {
+  return kCacheRows;
+}
+
+}  // namespace kvorum::command

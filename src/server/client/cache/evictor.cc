@@ -1,0 +1,111 @@
+#include "server/client/cache/evictor.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace kvorum::server {
+
+namespace {
+
+// One command takes about a millisecond.
+constexpr size_t kVictimsInCommandMax = 512;
+constexpr size_t kVictimKeyBytesMax = 64 << 10;
+constexpr uint64_t kKeysCountedAtOnce = 1024;
+// A turn ends after the first number, unless the cache grows faster than that makes room.
+constexpr size_t kVictimsInTurn = 2048;
+constexpr size_t kVictimsInTurnMax = 1 << 16;
+constexpr std::chrono::milliseconds kPauseAfterEvictionError{100};
+
+}  // namespace
+
+bool has_to_evict(const replica::NodeState& state) {
+  return state.caches_need_upkeep.load(std::memory_order_relaxed) && state.leader.load();
+}
+
+Evictor::Evictor(LoopContext& loop, LocalReader& reader, OwnWrites& writes)
+    : loop_(loop),
+      reader_(reader),
+      writes_(writes),
+      victims_(loop.node.state.key_uses, loop.node.identity.run) {}
+
+// A view that is lost halfway does no harm, because the executor checks each victim.
+void Evictor::work() {
+  const replica::NodeState& state = loop_.node.state;
+  const Monotonic paused_until(loop_.node.paused_until_ns.load());
+  if (loop_.now() < std::max(resume_at_, paused_until) || state.loading.active() ||
+      state.log_blocked.load() || state.read_only.load()) {
+    return;
+  }
+  storage::View& view = reader_.view();
+  const command::Caches caches = command::Caches::read(view);
+  for (const command::CachePool& pool : caches.pools()) {
+    if (pool.is_counting && !is_counting_) count_more();
+    make_room({view, caches, pool, reader_.now(loop_.now()), loop_.config().cache.samples});
+  }
+}
+
+void Evictor::count_more() {
+  is_counting_ = true;
+  writes_.send({"countcache", std::to_string(kKeysCountedAtOnce)}, [this](std::string_view reply) {
+    is_counting_ = false;
+    note_reply(reply);
+  });
+}
+
+void Evictor::make_room(const Victims::Source& source) {
+  Progress& progress = progress_[source.pool.database];
+  command::CachePool expected = source.pool;
+  expected.bytes -= std::min(expected.bytes, progress.promised_bytes);
+  const uint64_t left_before = std::exchange(progress.left_bytes, 0);
+  if (!expected.needs_eviction()) return;
+  const uint64_t excess = expected.excess_bytes();
+  const uint64_t growth = excess - std::min(excess, left_before);
+  std::vector<Victim> victims;
+  uint64_t bytes = 0;
+  while (bytes < excess) {
+    if (victims.size() >= (bytes < growth ? kVictimsInTurnMax : kVictimsInTurn)) {
+      loop_.events.look_again();
+      break;
+    }
+    const uint64_t more = victims_.choose(source, excess - bytes, victims);
+    if (more == 0) break;
+    bytes += more;
+  }
+  progress.left_bytes = excess - std::min(excess, bytes);
+  for (std::span<const Victim> rest(victims); !rest.empty();) {
+    size_t count = 0;
+    for (size_t key_bytes = 0;
+         count < std::min(rest.size(), kVictimsInCommandMax) && key_bytes < kVictimKeyBytesMax;) {
+      key_bytes += rest[count++].key.size();
+    }
+    send(source, rest.first(count));
+    rest = rest.subspan(count);
+  }
+}
+
+void Evictor::send(const Victims::Source& source, std::span<const Victim> victims) {
+  std::vector<std::string> words{"evict", std::to_string(source.view.applied_state().revision)};
+  std::vector<command::KeyUses::Id> ids;
+  uint64_t bytes = 0;
+  for (const Victim& victim : victims) {
+    words.push_back(victim.key);
+    ids.push_back(victim.id);
+    bytes += victim.bytes;
+  }
+  Progress& progress = progress_[source.pool.database];
+  progress.promised_bytes += bytes;
+  writes_.send_brief(words, [this, &progress, bytes, all = std::move(ids)](std::string_view reply) {
+    progress.promised_bytes -= bytes;
+    for (const command::KeyUses::Id id : all) victims_.release(id);
+    note_reply(reply);
+  });
+}
+
+void Evictor::note_reply(std::string_view reply) {
+  if (reply.starts_with('-')) resume_at_ = loop_.now() + kPauseAfterEvictionError;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,52 @@
+// Evictor: on a leader, logs the victims of the caches that are nearly full, and has the keys of
+// new caches counted (command/shared/cache_commands.h). No write waits for it, so a cache may
+// exceed its limit by the writes that are in flight. Used by the thread of loop 0 only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+
+#include "server/client/cache/victims.h"
+#include "server/client/cluster/own_writes.h"
+#include "server/client/local_reader.h"
+#include "server/session/loop_context.h"
+
+namespace kvorum::server {
+
+// Any thread. Whether loop 0 must have a turn after each applied entry.
+bool has_to_evict(const replica::NodeState& state);
+
+class Evictor {
+ public:
+  Evictor(LoopContext& loop, LocalReader& reader, OwnWrites& writes);
+
+  // Call this at the end of every turn, before the writes are sent.
+  void finish_turn() {
+    if (has_to_evict(loop_.node.state)) work();
+  }
+
+ private:
+  using PoolName = std::optional<uint32_t>;  // see CachePool::database
+  struct Progress {
+    uint64_t promised_bytes = 0;  // of the victims in flight
+    uint64_t left_bytes = 0;      // of the excess, after the last turn
+  };
+
+  void work();
+  void count_more();
+  void make_room(const Victims::Source& source);
+  void send(const Victims::Source& source, std::span<const Victim> victims);
+  void note_reply(std::string_view reply);
+
+  LoopContext& loop_;
+  LocalReader& reader_;
+  OwnWrites& writes_;
+  Victims victims_;
+  std::map<PoolName, Progress> progress_;
+  bool is_counting_ = false;  // such a command is in flight
+  Monotonic resume_at_{0};    // after an error
+};
+
+}  // namespace kvorum::server
