@@ -36,7 +36,7 @@ class Containers(unittest.TestCase):
 
     def container(self, name, variables, volumes):
         """`volumes` has names by path. The image's other volumes are anonymous."""
-        image = self.image
+        image, variables = self.image, self.image.variables | variables
         self.addresses[name] = next(unused_addresses)
         sandbox.add_network(name, self.addresses[name])
         box = sandbox.Sandbox(
@@ -49,7 +49,7 @@ class Containers(unittest.TestCase):
         postinst = (DOCKERFILE.parent / "debian/postinst").read_text()
         (owned,) = re.findall(r"for folder in (.*); do", postinst)
         for path in {*image.volumes, *volumes}:
-            self.assertIn(path, owned.split() + image.folders)
+            self.assertIn(path, [*owned.split(), *image.folders])
             outside = self.folder / volumes.get(path, secrets.token_hex(32))
             box.writable[path] = box.make_folder(outside, 0o700)
         return box
@@ -84,6 +84,12 @@ class Containers(unittest.TestCase):
 
     def test_the_default_command_needs_no_variables(self):
         self.check_default_command(self.container("bare", {}, {}))
+
+    def test_the_default_target_ignores_bitnamis_variables_and_keeps_protected_mode(self):
+        box = self.container("closed", {"REDIS_PORT_NUMBER": "7000", "REDIS_ACLFILE": "/a"}, {})
+        printed = box.run(*self.image.command(arguments=["--print-config"]))
+        self.assertRegex(printed, r"(?m)^ +port: 6379$")
+        self.assertRegex(printed, r"(?m)^ +protected_mode: true$")
 
     def test_the_default_command_prefers_a_named_volume_to_data(self):
         box = self.container("both", {}, {"/var/lib/kvorum": "node", "/data": "files"})

@@ -86,6 +86,7 @@ class Sandbox:
     # Only for a container: the name given to `add_network`. Its command becomes process 1.
     network: str = ""
     hostname: str = "localhost"
+    capabilities: tuple = ()  # what the user 0 may do
 
     def wrapped(self, command):
         words = ["bwrap", "--clearenv", "--unshare-uts", "--hostname", self.hostname]
@@ -99,15 +100,16 @@ class Sandbox:
             words += ["--dir", os.path.dirname(inside), how, str(outside), inside]
         for variable in {"PATH": f"{PROGRAMS}:/usr/bin", **self.variables}.items():
             words += ["--setenv", *variable]
-        words += ["--remount-ro", "/", "setpriv", "--no-new-privs", "--bounding-set=-all"]
+        bounds = ",+".join(["-all", *self.capabilities])
+        words += ["--remount-ro", "/", "setpriv", "--no-new-privs", f"--bounding-set={bounds}"]
         words += ["--inh-caps=-all", f"--reuid={self.user}", f"--regid={self.groups[0]}"]
         return [*words, f"--groups={','.join(map(str, self.groups))}", *command]
 
     def run(self, *command):
         return run(*self.wrapped(command))
 
-    def start(self, command):
-        return Process(self.wrapped(command), stdin=subprocess.DEVNULL)
+    def start(self, command, **streams):
+        return Process(self.wrapped(command), stdin=subprocess.DEVNULL, **streams)
 
     def make_folder(self, path, mode):
         """Creates a folder outside that belongs to the sandbox's user."""

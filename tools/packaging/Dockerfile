@@ -1,4 +1,5 @@
 # At the top of the repository: docker build -f tools/packaging/Dockerfile -t kvorum .
+# Add --target redis for the variant that behaves as Redis' image.
 
 FROM debian:12-slim AS build
 WORKDIR /source
@@ -11,7 +12,7 @@ ARG KVORUM_COMMIT
 RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF && \
     cmake --build --preset release --target package -j "$(nproc)"
 
-FROM debian:12-slim
+FROM debian:12-slim AS installed
 # The user has a fixed id, so that later images can read existing volumes.
 RUN --mount=from=build,source=/source/build/release,target=/build \
     groupadd --system --gid 999 kvorum && \
@@ -21,11 +22,32 @@ RUN --mount=from=build,source=/source/build/release,target=/build \
         age ca-certificates rclone && \
     rm -rf /var/lib/apt/lists/*
 COPY --chmod=755 tools/packaging/kvorum-entrypoint /usr/local/bin/
-# /data is no VOLUME, so that the entry point can tell whether the user has mounted one there.
 RUN install -d -o kvorum -g kvorum /data && \
     ln -s kvorum-entrypoint /usr/local/bin/redis-server && \
     ln -s kvorum-entrypoint /usr/local/bin/valkey-server && \
     ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli
+
+# Starts as root, so that the entry point can take over a volume before it drops its rights.
+FROM installed AS redis
+# A new volume gets the mode of the image's folder, and every user id must be able to write to it.
+RUN install -d -o kvorum -g kvorum -m 1777 /data /bitnami/redis/data /bitnami/valkey/data && \
+    ln -s kvorum-entrypoint /usr/local/bin/docker-entrypoint.sh && \
+    for name in redis valkey; do \
+        groupadd --system --non-unique --gid 999 $name && \
+        useradd --system --non-unique --uid 999 --gid 999 --home-dir /data $name && \
+        mkdir -p /opt/bitnami/scripts/$name && \
+        ln -s /usr/local/bin/kvorum-entrypoint /opt/bitnami/scripts/$name/run.sh || exit 1; \
+    done
+ENV KVORUM_IMAGE=redis
+WORKDIR /data
+VOLUME /data
+EXPOSE 6379
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["redis-server"]
+
+# The last stage is the default target.
+FROM installed AS kvorum
+# /data is no VOLUME, so that the entry point can tell whether the user has mounted one there.
 USER 999:999
 VOLUME /var/lib/kvorum /var/lib/kvorum-backups
 EXPOSE 6379 7379
