@@ -9,7 +9,7 @@ kvorum_process_test(packaging.package SCRIPT outside_test.py SECONDS 20 LOAD 2 A
   LABELS packaging long)
 kvorum_process_test(packaging.unit SCRIPT unit_test.py SECONDS 10 LABELS packaging long)
 kvorum_process_test(packaging.image SCRIPT image_test.py SECONDS 10 LABELS packaging long)
-kvorum_process_test(packaging.redis_image SCRIPT redis_image_test.py SECONDS 15
+kvorum_process_test(packaging.redis_image SCRIPT redis_image_test.py SECONDS 25
   LABELS packaging long)
 kvorum_process_test(packaging.manual SCRIPT manual_test.py SECONDS 45 LOAD 2
   ARGUMENTS SetUp Coverage LABELS packaging long)

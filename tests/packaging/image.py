@@ -31,6 +31,7 @@ class Image:
         require_known("the Dockerfile", lines, known)
         self.user, self.group = map(int, lines.get("USER", "0:0").split(":"))
         self.variables = dict(each.split("=") for each in lines.get("ENV", "").split())
+        self.last_run = lines["RUN"]
         self.working_folder = lines.get("WORKDIR", "/")
         self.volumes = lines["VOLUME"].split()
         self.ports = [int(port) for port in lines["EXPOSE"].split()]

@@ -18,6 +18,7 @@ from service import WAIT_SECONDS, harness, serving
 
 PASSWORD = "the password"
 EXPORTED = {"KVORUM_PASSWORD": PASSWORD, "KVORUM_SECRET": "the secret of the members"}
+BITNAMIS = {"REDIS_PASSWORD": "a", "REDIS_ACLFILE": "/a"}  # the default target ignores them
 SERVICE_KEYS = "build command environment restart stop_grace_period read_only cap_drop"
 SERVICE_KEYS += " ports volumes"
 unused_addresses = sandbox.addresses()
@@ -85,14 +86,8 @@ class Containers(unittest.TestCase):
     def test_the_default_command_needs_no_variables(self):
         self.check_default_command(self.container("bare", {}, {}))
 
-    def test_the_default_target_ignores_bitnamis_variables_and_keeps_protected_mode(self):
-        box = self.container("closed", {"REDIS_PORT_NUMBER": "7000", "REDIS_ACLFILE": "/a"}, {})
-        printed = box.run(*self.image.command(arguments=["--print-config"]))
-        self.assertRegex(printed, r"(?m)^ +port: 6379$")
-        self.assertRegex(printed, r"(?m)^ +protected_mode: true$")
-
     def test_the_default_command_prefers_a_named_volume_to_data(self):
-        box = self.container("both", {}, {"/var/lib/kvorum": "node", "/data": "files"})
+        box = self.container("both", BITNAMIS, {"/var/lib/kvorum": "node", "/data": "files"})
         self.check_default_command(box)
         self.assertEqual(list(box.writable["/data"].iterdir()), [])
 
@@ -105,6 +100,9 @@ class Containers(unittest.TestCase):
                 return box.run("redis-cli", "set", "k", "v") == "OK"
 
         harness.wait_until(accepts_writes, "the node accepts writes", WAIT_SECONDS, 0.1)
+        with socket.create_connection((self.addresses[box.network], 6379), WAIT_SECONDS) as other:
+            other.sendall(b"PING\r\n")
+            self.assertEqual(other.recv(7), b"-DENIED")
         process.terminate()
         self.assertEqual(process.wait(WAIT_SECONDS), 0)
         self.assertTrue((box.writable["/var/lib/kvorum"] / "identity").exists())

@@ -12,7 +12,7 @@ import unittest
 
 import sandbox
 from image import Image
-from service import WAIT_SECONDS, harness, serving
+from service import WAIT_SECONDS, harness, run, serving
 
 IMAGE = Image("redis")
 PASSWORD = """ a "long" pass'word $HOME \\ * """
@@ -47,9 +47,7 @@ class Containers(unittest.TestCase):
         """A folder with copies of Redis' `files`, which only their owner can read."""
         volume = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
         for name in files:
-            (shutil.copytree if (shared / name).is_dir() else shutil.copy)(
-                shared / name, volume / name
-            )
+            run("cp", "-r", shared / name, volume)
         for path in (*volume.rglob("*"), volume):
             os.chown(path, owner, owner)
             path.chmod(0o700 if path.is_dir() else 0o600)
@@ -106,6 +104,24 @@ class Containers(unittest.TestCase):
 
     def refusal(self, box, command=""):
         return self.output(box, f"{command} --check-config", 1)
+
+    def test_the_targets_own_build_step_adds_the_users_folders_and_links(self):
+        paths = ("/etc", "/var", "/opt", "/data", "/bitnami", sandbox.PROGRAMS)
+        root = {path: self.volume(0) for path in paths}
+        # What the earlier steps leave, among them the installation of redis-tools.
+        users = {"root": 0, "kvorum": 999, "redis": 100}
+        for file, line in ("passwd", "{0}:x:{1}:{1}::/none:/bin/sh\n"), ("group", "{0}:x:{1}:\n"):
+            (root["/etc"] / file).write_text("".join(line.format(*each) for each in users.items()))
+        (root["/etc"] / "redis").mkdir(0o770)
+        shutil.copy(harness.ROOT / IMAGE.script, root[sandbox.PROGRAMS])
+        box = self.container(root, user=0, PATH=f"{sandbox.PROGRAMS}:/usr/bin:/usr/sbin")
+        box.run("sh", "-c", IMAGE.last_run)
+        for user in "redis", "valkey":
+            self.assertEqual(box.run("id", "-u", user), "999")
+            box.run("test", "-x", f"/opt/bitnami/scripts/{user}/run.sh")
+        box.user, box.groups = 1234, [1234]
+        box.run(*IMAGE.entrypoint, "touch", "/data/a", f"{BITNAMI}/a")
+        box.run("ls", "/etc/redis")
 
     def test_it_serves_other_containers_without_a_command_or_a_volume(self):
         box = self.container()
@@ -188,9 +204,10 @@ class Containers(unittest.TestCase):
         box = self.container(files=files, REDIS_PASSWORD="other", REDIS_PORT_NUMBER="7000")
         for command in "/etc/a.conf", "redis-server '--port 7001' --requirepass own":
             with self.running(box, command, port=7001, password="own"):
-                pass
-        with self.running(box, "--requirepass ''", port=7000):
-            pass
+                self.assertNotIn("REDIS_PASSWORD", self.log.read_text())
+        printed = self.output(box, "--requirepass '' --print-config", 0)
+        self.assertIn("overrides REDIS_PASSWORD", printed)
+        self.assertIn('requirepass: ""', printed)
 
     def test_a_missing_password_stops_the_start_if_the_container_asks_for_one(self):
         for message, variables in (
@@ -224,6 +241,13 @@ class Containers(unittest.TestCase):
         box = self.container(files={"/on": self.file("yes\n")}, REDIS_TLS_ENABLED_FILE="/on")
         self.assertIn("REDIS_TLS_ENABLED_FILE", self.refusal(box))
 
+    def test_the_advised_flags_disable_commands(self):
+        box = self.container(REDIS_DISABLE_COMMANDS="FLUSHDB,FLUSHALL")
+        flags = self.refusal(box).partition("and add ")[2].partition(" to the command")[0]
+        with self.running(self.container(), flags) as client:
+            with self.assertRaisesRegex(harness.ReplyError, "unknown command"):
+                client.call("FLUSHALL")
+
     def test_variables_that_ask_for_no_protection_are_accepted(self):
         box = self.container(
             REDIS_TLS_ENABLED="no",
@@ -252,15 +276,22 @@ class Containers(unittest.TestCase):
 
     def test_it_uses_a_new_volume_above_bitnamis_folder(self):
         volume = self.volume(0)
-        with self.running(self.container({"/bitnami": volume}, REDIS_PASSWORD="a"), "", 1001,
-                          password="a"):
+        box = self.container({"/bitnami": volume}, REDIS_PASSWORD="a")
+        with self.running(box, user=1001, password="a"):
             self.assertTrue((volume / "redis/data/data/identity").exists())
+
+    def test_a_variable_can_name_bitnamis_folder(self):
+        box = self.container({"/srv": self.volume(0)}, REDIS_PASSWORD="a", REDIS_DATA_DIR="/srv")
+        self.assertIn('"/srv/data"', self.output(box, "--print-config", 0))
+        box = self.container(REDIS_DATA_DIR="./on/the/host")
+        self.assertIn("REDIS_DATA_DIR has no effect", self.output(box, "--check-config", 0))
 
     def test_no_data_are_ignored_silently(self):
         both = {"/data": self.volume(999, "dump.rdb"), BITNAMI: self.volume(1001, "dump.rdb")}
         box = self.container(both, REDIS_PASSWORD="a")
         self.assertIn("Choose one with --dir", self.refusal(box))
-        self.assertIn(f"not the data in {BITNAMI}", self.output(box, "--dir /data --check-config", 0))
+        output = self.output(box, "--dir /data --check-config", 0)
+        self.assertIn(f"not the data in {BITNAMI}", output)
         box = self.container(files={"/var/lib/kvorum/identity": self.file("")})
         self.assertIn("/var/lib/kvorum has a node", self.refusal(box))
         for file, appendonly in ("dump.rdb", "yes"), ("appendonlydir", "no"):

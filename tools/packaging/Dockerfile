@@ -30,14 +30,18 @@ RUN install -d -o kvorum -g kvorum /data && \
 # Starts as root, so that the entry point can take over a volume before it drops its rights.
 FROM installed AS redis
 # A new volume gets the mode of the image's folder, and every user id must be able to write to it.
-RUN install -d -o kvorum -g kvorum -m 1777 /data /bitnami/redis/data /bitnami/valkey/data && \
+# redis-tools has created the user redis, and has closed /etc/redis, where many mount a redis.conf.
+RUN groupmod --non-unique --gid 999 redis && \
+    usermod --non-unique --uid 999 --gid 999 redis && \
+    groupadd --system --non-unique --gid 999 valkey && \
+    useradd --system --non-unique --uid 999 --gid 999 --home-dir /data valkey && \
+    install -d -o kvorum -g kvorum -m 1777 /data /bitnami/redis/data /bitnami/valkey/data \
+        /var/lib/redis /var/log/redis && \
+    install -d -o kvorum -g kvorum -m 755 /etc/redis && \
     ln -s kvorum-entrypoint /usr/local/bin/docker-entrypoint.sh && \
-    for name in redis valkey; do \
-        groupadd --system --non-unique --gid 999 $name && \
-        useradd --system --non-unique --uid 999 --gid 999 --home-dir /data $name && \
-        mkdir -p /opt/bitnami/scripts/$name && \
-        ln -s /usr/local/bin/kvorum-entrypoint /opt/bitnami/scripts/$name/run.sh || exit 1; \
-    done
+    mkdir -p /opt/bitnami/scripts/redis /opt/bitnami/scripts/valkey && \
+    ln -s /usr/local/bin/kvorum-entrypoint /opt/bitnami/scripts/redis/run.sh && \
+    ln -s /usr/local/bin/kvorum-entrypoint /opt/bitnami/scripts/valkey/run.sh
 ENV KVORUM_IMAGE=redis
 WORKDIR /data
 VOLUME /data
