@@ -39,7 +39,7 @@ OTHER_PROGRAMS = {
     "pkg-config": "--cflags --libs",
     "rclone": "--ignore-times --include --local-no-check-updated --size-only",
     "redis-cli": "--functions-rdb --no-auth-warning --pass --rdb",
-    "redis-server": "--appendonly --dir --maxmemory",
+    "redis-server": "--aclfile --appendonly --dir --maxmemory --rename-command",
     "systemctl": "--now",
     "useradd": "--home-dir --shell --system --user-group",
 }
