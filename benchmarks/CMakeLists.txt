@@ -30,6 +30,7 @@ target_link_libraries(load_common PUBLIC kvorum_options kvorum_base kvorum_resp 
 kvorum_benchmark(load SOURCES load/load.cc load/load_etcd.cc load/load_redis.cc DEPENDS load_common)
 kvorum_benchmark(command_load
   SOURCES load/command_load.cc load/command_step.cc load/reply_scanner.cc DEPENDS load_common)
+kvorum_benchmark(cache_load SOURCES load/cache_load.cc load/reply_scanner.cc DEPENDS load_common)
 kvorum_benchmark(watch_load
   SOURCES load/watch_load.cc load/watch_load_check.cc load/watch_load_etcd.cc
     load/watch_load_redis.cc load/watch_load_resume.cc load/watch_load_run.cc

@@ -47,13 +47,13 @@ class Stuck(Failed):
     """A server did not answer in time, and may still be working."""
 
 
-def add_option(parser: argparse.ArgumentParser) -> None:
+def add_option(parser: argparse.ArgumentParser, target: str = "command_load") -> None:
     parser.add_argument(
         "--load",
         type=pathlib.Path,
-        default=common.ROOT / "build/release/benchmarks/command_load",
+        default=common.ROOT / "build/release/benchmarks" / target,
         metavar="PATH",
-        help="the load generator (default: build/release/benchmarks/command_load)",
+        help=f"the load generator (default: build/release/benchmarks/{target})",
     )
 
 
@@ -162,15 +162,18 @@ def variadic(command: str, each: str, count: int) -> str:
 
 
 class Generator:
-    def __init__(self, program: pathlib.Path) -> None:
+    def __init__(self, program: pathlib.Path, target: str = "command_load") -> None:
         if not os.access(program, os.X_OK):
-            sys.exit(f"there is no {program}: build the target command_load, or pass --load")
+            sys.exit(f"there is no {program}: build the target {target}, or pass --load")
         self.program = program.resolve()
 
     def run(self, port: int, step: str, size: int, shape: Shape, timeout: float) -> Sample:
         """`timeout` is in seconds, for the whole run."""
         head = " ".join(map(str, [f"127.0.0.1:{port}", *dataclasses.astuple(shape), ""]))
-        job = head.encode() + encoded(step, size)
+        return self.run_job(head.encode() + encoded(step, size), timeout)
+
+    def run_job(self, job: bytes, timeout: float) -> Sample:
+        """`job` is the program's standard input."""
         try:
             done = subprocess.run([self.program], input=job, capture_output=True, timeout=timeout)
         except subprocess.TimeoutExpired:
