@@ -45,11 +45,18 @@ kvorum_process_test(cluster.salvage SCRIPT salvage_test.py SECONDS 8 LABELS clus
   IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)
+kvorum_process_test(cluster.eviction_policies SCRIPT eviction/policies_test.py SECONDS 12 LOAD 2
+  LABELS cluster IN_CI_WITH address)
+kvorum_process_test(cluster.eviction_members SCRIPT eviction/members_test.py SECONDS 15
+  LABELS cluster IN_CI_WITH thread)
+kvorum_process_test(cluster.eviction_history SCRIPT eviction/history_test.py LABELS cluster)
 # Old formats are read before threads start, and the tools have one thread.
 if(NOT KVORUM_SANITIZE MATCHES thread)
   kvorum_process_test(cluster.upgrade SCRIPT upgrade_test.py LABELS cluster IN_CI_WITH address)
   kvorum_process_test(cluster.releases SCRIPT releases/releases_test.py SECONDS 6 LABELS cluster
     IN_CI_WITH address)
+  kvorum_process_test(cluster.eviction_upgrade SCRIPT releases/eviction_test.py SECONDS 8
+    LABELS cluster)
   kvorum_process_test(cluster.new_history SCRIPT new_history_test.py SECONDS 10 LABELS cluster long)
 endif()
 if(KVORUM_SANITIZE MATCHES thread)  # these use all threads that share the address book

@@ -40,6 +40,9 @@ node_program_test(hydra_test.js hydra SECONDS 11 LABELS long)
 node_program_test(socket_io_test.js socket.io)
 
 program_test(bullmq SCRIPT libraries_test.py ARGUMENTS bullmq)
+# Redis has one policy for all databases, so there is no control run.
+kvorum_process_test(programs.cache_beside_jobs SCRIPT cache_beside_jobs_test.py SECONDS 12 LOAD 2
+  LABELS programs)
 kvorum_process_test(programs.switch SCRIPT switch_test.py SECONDS 10 LABELS programs long)
 program_test(rq_backlog SCRIPT backlogs_test.py ARGUMENTS rq SECONDS 15 LOAD 2 LABELS long)
 program_test(bullmq_backlog SCRIPT backlogs_test.py ARGUMENTS bullmq SECONDS 60 LOAD 2 LABELS long)

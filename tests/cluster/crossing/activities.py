@@ -10,6 +10,7 @@ import time
 from activity import APPLIER, BASE, CHECKPOINT, COPY, ENGINE, EVERYTHING, FEED, SENDER, STORE
 from activity import Activity
 from checks import check_copy, keys_in, run_tool
+from evicting import Evict
 from machine import Machine, Point
 from nodes import harness, with_faults
 from prepared import configure, data_of, equip, new_values
@@ -530,4 +531,5 @@ ACTIVITIES = [
     Scrub,
     Rebuild,
     StateWatch,
+    Evict,
 ]

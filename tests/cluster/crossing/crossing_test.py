@@ -42,6 +42,9 @@ IMPOSSIBLE = {
     "a rebuild is the installation of a snapshot, and a node takes one at a time": (
         lambda first, second: (first.name, second.name) == ("rebuild", "install-snapshot")
     ),
+    "eviction needs the level that the second would raise": (
+        lambda first, second: first.name == "evict" and second.old_level
+    ),
 }
 ALWAYS = ["send-snapshot/saved/kill"]
 WORKER_BYTES = 512 << 20

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""Caches keep no old values, and neither does a Redis whose data need not last."""
+
+import unittest
+
+import caches
+from caches import harness, names, write
+from same_folder import Server
+
+KEPT = "old and deleted values stay readable"
+NOT_KEPT = "no history of changes is kept"
+
+
+def next_change(watcher):
+    """The event, the id and perhaps the value."""
+    while (text := watcher.message()[-1].decode()).startswith("sync"):
+        pass
+    return text.split(" ", 2)
+
+
+class Case(caches.Case):
+    def overwrite(self, server, database):
+        """Changes a key twice under a live watch. Returns the id of the first change."""
+        client, watcher = self.connect(server, database), self.connect(server, database)
+        watcher.call("SUBSCRIBE", "__watch__:secret")
+        for value in ("old", "new"):
+            client.call("SET", "secret", value)
+        (_, first, old), (_, _, new) = next_change(watcher), next_change(watcher)
+        self.assertEqual((old, new), ("old", "new"))
+        return first
+
+    def assert_resumes(self, server, database, first):
+        watcher = self.connect(server, database)
+        watcher.call("SUBSCRIBE", f"__watch__@{first}:secret")
+        self.assertEqual(next_change(watcher)[::2], ["set", "new"])
+
+    def assert_forgotten(self, server, database, first):
+        """The error names the option, and ends with an id from which a watch does resume."""
+        client = self.connect(server, database)
+        self.assertEqual(client.call("XRANGE", "__watch__:secret", "-", "+"), [])
+        reason = "^COMPACTED oldest id is .* because .*watch.history.max_bytes"
+        with self.assertRaisesRegex(harness.ReplyError, reason):
+            client.call("XREAD", "STREAMS", "__watch__:secret", first)
+        with self.assertRaisesRegex(harness.ReplyError, reason) as refusal:
+            client.call("SUBSCRIBE", f"__watch__@{first}:secret")
+        client.call("SUBSCRIBE", f"__watch__@{str(refusal.exception).split()[-1]}:secret")
+        self.connect(server, database).call("SET", "secret", "next")
+        self.assertEqual(next_change(client)[::2], ["set", "next"])
+
+
+class BesideDurableData(Case):
+    def test_a_cache_keeps_no_history_while_database_0_resumes(self):
+        server = self.start("--cache.databases", "1:allkeys-lru:64kb")
+        durable = self.overwrite(server, 0)
+        write(self.connect(server), names("key", 500))
+        caches.settle(self.connect(server))
+        cached = self.overwrite(server, 1)
+        for _ in range(2):
+            self.assert_resumes(server, 0, durable)
+            self.assert_forgotten(server, 1, cached)
+            server.restart()
+
+    def test_old_values_go_when_a_database_becomes_a_cache_and_are_kept_afterwards(self):
+        server = self.start()
+        client, before = self.connect(server), self.overwrite(server, 1)
+        self.assert_resumes(server, 1, before)
+        client.call("CONFIG", "SET", "cache.databases", "1:allkeys-lru:1mb")
+        self.assert_forgotten(server, 1, before)
+        client.call("CONFIG", "SET", "cache.databases", "")
+        self.assert_resumes(server, 1, self.overwrite(server, 1))
+        with self.assertRaisesRegex(harness.ReplyError, "^COMPACTED"):
+            client.call("SUBSCRIBE", f"__watch__@{before}:secret")
+
+
+class InPlaceOfRedis(Case):
+    def start(self, *options):
+        return self.enterContext(Server(*options, kind="kvorum")).start()
+
+    def notices(self, server):
+        harness.wait_until(lambda: "ready for clients" in server.whole_log(), "it is ready")
+        return [server.whole_log().count(notice) for notice in (KEPT, NOT_KEPT)]
+
+    def test_data_that_need_not_last_get_no_history(self):
+        for options in (["--save", ""], ["--maxmemory-policy", "allkeys-lru"]):
+            with self.subTest(options):
+                server = self.start(*options)
+                self.assert_forgotten(server, 0, self.overwrite(server, 0))
+                self.assertEqual(self.notices(server), [0, 1])
+
+    def test_otherwise_the_start_says_that_old_values_are_kept(self):
+        for options in (
+            ["--save", "", "--appendonly", "yes"],
+            ["--maxmemory-policy", "noeviction"],
+            ["-", "--save", "", "--watch.history.max-bytes", "1mb"],  # "-" is an empty redis.conf
+        ):
+            with self.subTest(options):
+                server = self.start(*options)
+                self.assert_resumes(server, 0, self.overwrite(server, 0))
+                self.assertEqual(self.notices(server), [1, 0])
+
+    def test_a_folder_keeps_the_history_that_it_has(self):
+        server = self.start()
+        first = self.overwrite(server, 0)
+        server.arguments += ["--save", ""]
+        self.assert_resumes(server.restart(), 0, first)
+        self.assert_resumes(server, 0, self.overwrite(server, 0))
+
+    def test_a_history_begins_on_request(self):
+        server = self.start("--save", "")
+        server.call("CONFIG", "SET", "watch.history.max_bytes", "1mb")
+
+        def is_recorded():
+            server.call("SET", "probe", 1)
+            return server.call("XRANGE", "__watch__:probe", "-", "+")
+
+        harness.wait_until(is_recorded, "changes are recorded", pause=0.02)
+        self.assert_resumes(server, 0, self.overwrite(server, 0))
+
+    def test_the_dump_of_a_cache_is_evicted_from_without_another_step(self):
+        options = ["--maxmemory-policy", "allkeys-lru", "--maxmemory", "4mb", "--save", 60, 1]
+        server = self.enterContext(Server(*options)).start()
+        write(self.connect(server), names("dumped", 1000))
+        client = self.connect(server.end_redis().start())
+        self.assertEqual(self.assert_exact(client, "shared")["keys"], 1000)
+        write(client, names("more", 5000))
+        self.assert_full(client, "shared")
+
+
+if __name__ == "__main__":
+    unittest.main()
