@@ -15,6 +15,7 @@ constexpr std::chrono::seconds kWhileDiskIsLow{1};
 constexpr std::chrono::nanoseconds kApplyTimeForRedo = std::chrono::milliseconds(200);
 constexpr std::chrono::nanoseconds kApplyTimeMax = std::chrono::seconds(2);
 constexpr uint64_t kLogBytesOnAnyDisk = 4 << 20;
+constexpr uint64_t kLogBytesOfCacheMin = 8 << 20;
 // A node rests if it has logged less than this, from look to look, for a share of the interval.
 constexpr uint64_t kRestingBytesMax = 256 << 10;
 constexpr int kRestsPerInterval = 20;
@@ -39,6 +40,10 @@ bool PeriodicCheckpoints::due(const Config::Storage& options) const {
 // whole store, so the burst must be worth that.
 uint64_t PeriodicCheckpoints::log_bytes_max(const Config::Storage& options) const {
   uint64_t bytes = options.checkpoint_log_bytes;
+  // A cache is written all the time, and its folder must stay in proportion to its limit.
+  if (state_.has_cache.load()) {
+    bytes = std::min(bytes, std::max(kLogBytesOfCacheMin, state_.store_file_bytes.load() / 6));
+  }
   const Monotonic interval = std::chrono::seconds(options.checkpoint_interval_s);
   if (busy_at_ > asked_at_ && clock_.monotonic() - busy_at_ >= interval / kRestsPerInterval) {
     bytes = std::min(bytes, std::max(bytes / 16, state_.store_file_bytes.load() / 32));

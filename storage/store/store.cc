@@ -254,6 +254,9 @@ void WtStore::fit_cache(uint64_t file_bytes) {
   const uint64_t cache_bytes = engine_bytes_for(options_, file_bytes);
   engine_.connection().resize_cache(cache_bytes);
   engine_.outgrows_cache().store(file_bytes > kOutgrownFactor * cache_bytes);
+  std::error_code missing;
+  const uint64_t element_bytes = std::filesystem::file_size(folder_ + "/elements.wt", missing);
+  engine_.has_few_elements().store(missing || element_bytes < cache_bytes);
 }
 
 // In slices, because no write-back can run during one.

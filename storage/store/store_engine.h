@@ -32,6 +32,8 @@ class StoreEngine {
   std::atomic<uint64_t>& removed_bytes() { return removed_bytes_; }
   // Whether the cache holds only a small share of the tables.
   std::atomic<bool>& outgrows_cache() { return outgrows_cache_; }
+  // Whether the table of elements is so small that it stays cached nevertheless.
+  std::atomic<bool>& has_few_elements() { return has_few_elements_; }
 
   // Waits while the engine is being replaced. Another thread may call leave().
   void enter() {
@@ -79,6 +81,7 @@ class StoreEngine {
   uint64_t generation_ = 1;
   std::atomic<uint64_t> removed_bytes_{0};
   std::atomic<bool> outgrows_cache_{false};
+  std::atomic<bool> has_few_elements_{false};
   std::atomic<uint32_t> gate_{0};  // number of threads inside, and kShut
   std::atomic<uint32_t> users_{0};
 };

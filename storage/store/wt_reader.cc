@@ -155,7 +155,9 @@ class WtCursor final : public BackingCursor {
 // to be used again while it is cached is evicted by the cursor that has read it.
 WT_CURSOR* WtReader::finder_for(Table table, std::string_view key) {
   const auto number = static_cast<size_t>(table);
-  const bool evicts = engine_.outgrows_cache().load(std::memory_order_relaxed) &&
+  const bool stays =
+      table == Table::kElements && engine_.has_few_elements().load(std::memory_order_relaxed);
+  const bool evicts = engine_.outgrows_cache().load(std::memory_order_relaxed) && !stays &&
                       !orders_[number].continues_with(key);
   WT_CURSOR*& cursor = (evicts ? handles_->evicting_finders : handles_->finders)[number];
   if (cursor == nullptr) {
