@@ -369,7 +369,10 @@ Status Node::open_audit_log() {
 }
 
 void Node::publish_settings(const Config& config) {
+  constexpr uint64_t kKeyUsesInBudget = 16;
   publish_slow_thresholds(state_, config);
+  state_.key_uses.set_counting(config.cache.lfu_log_factor, config.cache.lfu_decay_minutes);
+  state_.key_uses.set_bytes_max(cache_bytes_of(config) / kKeyUsesInBudget);
   const NotifyFlags flags = config.watch.notify_keyspace_events;
   state_.notifies_misses.store(flags.active() && flags.has(NotifyFlags::kKeyMiss));
   state_.notifies_new_keys.store(flags.active() && flags.has(NotifyFlags::kNewKey));

@@ -38,8 +38,8 @@ replica::RaftStageOptions stage_options(const Config& config) {
 std::vector<std::string> registry_prefixes_of(const Config& config) {
   std::vector<std::string> prefixes =
       client::registry_prefixes(config.services.prefix, config.services.instances);
-  if (config.consul.port != 0) prefixes.push_back(config.consul.prefix);
-  if (config.dns.port != 0) prefixes.push_back(config.dns.record_prefix);
+  prefixes.push_back(config.consul.prefix);
+  prefixes.push_back(config.dns.record_prefix);
   return prefixes;
 }
 

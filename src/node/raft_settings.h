@@ -9,7 +9,7 @@
 namespace kvorum::server {
 
 replica::RaftStageOptions stage_options(const Config& config);
-// Of the keys that hold services, and the records of the ports that are open.
+// Of services, Consul's keys and DNS records. Another member may have the ports that serve them.
 std::vector<std::string> registry_prefixes_of(const Config& config);
 raft::CoreOptions core_options(const Config& config, raft::NodeId id);
 

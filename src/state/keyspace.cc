@@ -99,8 +99,8 @@ bool Keyspace::is_cached(std::string_view key) const {
 }
 
 // It draws no number from next_random(), because only some members note uses.
-void Keyspace::count_use(std::string_view key) {
-  if (!uses_->notes_reads(split_key(key).database)) return;
+void Keyspace::touch(std::string_view key) {
+  if (uses_ == nullptr || !uses_->notes_reads(split_key(key).database)) return;
   const KeyUses::Id id = KeyUses::id_of(key);
   uint64_t state = (random_ ^ id) + (++uses_counted_ << 32);
   uses_->read(id, now_, splitmix64(state), !in_write());
@@ -397,6 +397,8 @@ void Keyspace::swap(uint32_t first, uint32_t second) {
     }
   });
   keys_.swap(first, second);
+  // A space that leaves a cache must lose its index before it can change and come back.
+  if (keeper_ != nullptr) keeper_->settle(*this);
 }
 
 void Keyspace::remove_replaced(const std::string& stored_name) {

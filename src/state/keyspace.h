@@ -69,10 +69,8 @@ class Keyspace {
     uses_ = uses;
     touches_ = touches && uses != nullptr;
   }
-  void note_use(std::string_view key) {
-    if (touches_ && uses_->notes_any()) [[unlikely]]
-      count_use(key);
-  }
+  // Counts a use of the key, also without `touches`.
+  void touch(std::string_view key);
   // For a script that is executed from the log. The message counts as weight.
   void publish(ScriptMessage message);
   // The feature level of the replicated state (base/feature_level.h).
@@ -254,7 +252,10 @@ class Keyspace {
   void leave_value(std::string_view stored_name, const storage::KeyHeader& header, Value value);
   void change_many(std::initializer_list<uint32_t> databases, uint64_t changes,
                    const std::function<void()>& emit_each);
-  void count_use(std::string_view key);
+  void note_use(std::string_view key) {
+    if (touches_ && uses_->notes_any()) [[unlikely]]
+      touch(key);
+  }
   bool is_cache(uint32_t database) const;
   bool is_cached(std::string_view key) const;
   void record(EventId id, const EventKind& kind, std::string_view key,

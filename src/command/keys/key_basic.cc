@@ -95,11 +95,12 @@ void exists(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(found);
 }
 
+// As in Redis, it counts as a use even after CLIENT NO-TOUCH.
 void touch_keys(Keyspace& keys, Args args, ReplyWriter& reply) {
   int64_t found = 0;
   for (std::string_view key : args.subspan(1)) {
     if (!keys.find_header(key)) continue;
-    keys.note_use(key);
+    keys.touch(key);
     ++found;
   }
   reply.integer(found);

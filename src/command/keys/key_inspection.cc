@@ -51,9 +51,7 @@ void object_idletime(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!keys.find_header(args[2], kQuiet)) return reply.null();
   const EvictionPolicy policy = policy_of(keys);
   if (policy == EvictionPolicy::kNone) {
-    return reply.error(keys.feature_level().has_caches()
-                           ? "ERR Idle time is not tracked in a database without a maxmemory-policy"
-                           : "ERR Idle time is not tracked: reads do not change a key");
+    return reply.error("ERR Idle time is not tracked: reads do not change a key");
   }
   if (goes_by_frequency(policy)) {
     return reply.error(

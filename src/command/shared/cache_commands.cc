@@ -5,6 +5,7 @@
 #include "base/parse_number.h"
 #include "command/parse.h"
 #include "command/shared/cache_reports.h"
+#include "command/table.h"
 #include "state/cache/cache_keeper.h"
 #include "state/database.h"
 #include "state/keyspace.h"
@@ -41,11 +42,15 @@ void evict_keys(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
     const CachePool pool = keeper.caches().pool_of(database);
     if (pool.excess_bytes() == 0) continue;
     const std::optional<storage::KeyHeader> header = keys.keys().header(victims[i]);
-    if (!header || (header->modified.revision > *revision && !pool.is_overflowing()) ||
-        !keeper.caches().rules.may_evict(database, name, header->deadline != 0)) {
-      continue;
+    if (header && header->modified.revision > *revision && !pool.is_overflowing()) continue;
+    if (!header || !keeper.caches().rules.may_evict(database, name, header->deadline != 0)) {
+      // If the index says otherwise, it would offer this key again.
+      keeper.note_key(keys.keys().databases().space_of(database), name);
+    } else if (keys.due(*header)) {
+      keys.expire(victims[i]);
+    } else {
+      keys.evict(victims[i], *header);
     }
-    keys.due(*header) ? keys.expire(victims[i]) : keys.evict(victims[i], *header);
     keeper.settle(keys);
   }
   reply.ok();
@@ -73,10 +78,11 @@ constexpr CommandSpec kCacheRows[] = {
 
 bool adds_to_full_cache(Keyspace& keys, const CommandSpec& spec, Args args) {
   if (!keys.has_cache() || !has_flag(spec, kFlagDenyOom) || runs_script(spec)) return false;
-  // Such as ZUNIONSTORE, whose first argument is its target.
-  const auto target = static_cast<size_t>(std::max(spec.keys.first, 1));
-  return has_flag(spec, kFlagWrite) && target < args.size() &&
-         keys.cache_keeper().lacks_room_for(args[target]);
+  const CacheKeeper& keeper = keys.cache_keeper();
+  const uint32_t database = split_key(args[0]).database;
+  if (!keeper.is_cache(database) || !keeper.caches().pool_of(database).is_full()) return false;
+  return std::ranges::any_of(
+      keys_of(spec, args), [&keeper](std::string_view key) { return keeper.lacks_room_for(key); });
 }
 
 std::span<const CommandSpec> cache_commands() {

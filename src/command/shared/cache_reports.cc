@@ -95,7 +95,11 @@ void ReportedCaches::hear(const CacheReport& report, const raft::Configuration& 
     if (report.wanted.*option) options.*option = report.wanted.*option;
   });
   rules_.held_back &= rules_.shared_limit().policy == EvictionPolicy::kNone;
+  // One start with other options must not expose the registry, so only CONFIG SET drops a prefix.
   std::set<std::string> prefixes;
+  if (report.wanted == CacheOptions()) {
+    prefixes.insert(rules_.registry_prefixes.begin(), rules_.registry_prefixes.end());
+  }
   for (const auto& [node, start] : starts_) {
     prefixes.insert(start.registry_prefixes.begin(), start.registry_prefixes.end());
   }
@@ -105,6 +109,7 @@ void ReportedCaches::hear(const CacheReport& report, const raft::Configuration& 
 void ReportedCaches::note_start(const CacheReport& report) {
   CacheOptions& options = rules_.options;
   const CacheStart& start = report.start;
+  const std::optional<EvictionPolicy> policy_before = options.policy;
   if (const auto known = starts_.find(report.node); known != starts_.end()) {
     const CacheStart& before = known->second;
     for_each_cache_option([&](auto option) {
@@ -112,12 +117,11 @@ void ReportedCaches::note_start(const CacheReport& report) {
     });
     if (start.confirmed && !before.confirmed) options.policy = start.options.policy;
   } else if (!report.joins) {
-    CacheOptions offered = start.options;
-    if (rules_.held_back && !start.confirmed) offered.policy.reset();
     for_each_cache_option([&](auto option) {
-      if (!(options.*option)) options.*option = offered.*option;
+      if (!(options.*option)) options.*option = start.options.*option;
     });
   }
+  if (rules_.held_back && !start.confirmed) options.policy = policy_before;
   starts_[report.node] = start;
 }
 

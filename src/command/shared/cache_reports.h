@@ -3,7 +3,7 @@
 //
 // - A member's first report only sets what nobody has set, and nothing if the member is joining.
 // - A later one sets what the operator has edited since, and unsets what was taken out.
-// - While eviction is held back, a first report sets the policy only under kvorum's own name.
+// - While eviction is held back, a start sets the policy only under kvorum's own name for it.
 #pragma once
 
 #include <cstdint>

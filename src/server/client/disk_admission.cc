@@ -37,10 +37,6 @@ bool may_renew(const command::CommandSpec& spec, command::Args args) {
          (spec.name == "set" && std::ranges::any_of(args.subspan(3), keeps_deadline));
 }
 
-bool has_room_to_log(const replica::NodeState& state) {
-  return !state.log_blocked.load() && state.disk_free_bytes.load() >= kFreeForRemovalsBytes;
-}
-
 // While the cluster has room, a node without any sends its clients elsewhere instead.
 bool leaves_it_to_executor(const replica::NodeState& state, uint64_t bytes) {
   return bytes <= kDoubtfulBytesMax && state.space.is_used_up() && has_room_to_log(state);
@@ -54,6 +50,10 @@ bool exceeds_budget(const replica::NodeState& state, uint64_t bytes) {
 }
 
 }  // namespace
+
+bool has_room_to_log(const replica::NodeState& state) {
+  return !state.log_blocked.load() && state.disk_free_bytes.load() >= kFreeForRemovalsBytes;
+}
 
 bool disk_admits_users(const replica::NodeState& state, uint64_t bytes) {
   return !state.refuses_writes() ||

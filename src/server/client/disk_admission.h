@@ -14,6 +14,9 @@
 
 namespace kvorum::server {
 
+// Whether the disk has more room than the log needs for plain removals.
+bool has_room_to_log(const replica::NodeState& state);
+
 // How many words a connection's writes under way may have while the disk is nearly full. Each may
 // change a page, and the applier can only take a checkpoint between entries, so they must be short.
 inline constexpr size_t kWordsWhileShortMax = 512;

@@ -106,8 +106,9 @@ std::string compacted_error(storage::View& view, uint32_t database, const Config
   }
   if (reason.empty()) return fmt::format("COMPACTED oldest id is {}", floor);
   return fmt::format(
-      "COMPACTED oldest id is {0} because {1}: read the keys again, and watch from {0}", floor,
-      reason);
+      "COMPACTED oldest id is {0} because {1}: watch with @state, or from @now and read the keys "
+      "again. Changes are missing up to {0}",
+      floor, reason);
 }
 
 EventId HistoryScan::floor_in(storage::View& view) const {

@@ -145,7 +145,7 @@ class WatchFeed {
   void queue_early();
 
   // In watch_feed_history.cc.
-  Stop read(Past& past, EventId position,
+  Stop read(Past& past, EventId& position,
             const std::function<bool(std::string_view key)>& needs_value, const Visit& visit);
   void feed_from_history(Past& past);
   bool needs_history(Session& session, const Past& past);

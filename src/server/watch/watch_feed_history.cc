@@ -41,8 +41,9 @@ void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, siz
 }
 
 // Passes the events after `position` to `visit` until it returns false. `position` must not be
-// before the floor.
-WatchFeed::Stop WatchFeed::read(Past& past, EventId position,
+// before the floor. If the budget ends the slice, `position` moves on to where the next one must
+// begin, because the scan may have passed over events of caches.
+WatchFeed::Stop WatchFeed::read(Past& past, EventId& position,
                                 const HistoryScan::NeedsValue& needs_value, const Visit& visit) {
   bool full = false;
   HistoryScan scan = HistoryScan::forward(position, past.end, std::nullopt);
@@ -53,7 +54,9 @@ WatchFeed::Stop WatchFeed::read(Past& past, EventId position,
   const HistoryScan::Stop stop =
       scan.advance(past.view, past.reader, past.budget, take, needs_value, &values_);
   if (full) return Stop::kFull;
-  return stop == HistoryScan::Stop::kEnd ? Stop::kEnd : Stop::kBudget;
+  if (stop == HistoryScan::Stop::kEnd) return Stop::kEnd;
+  position = scan.position();
+  return Stop::kBudget;
 }
 
 void WatchFeed::feed_from_history(Past& past) {
@@ -206,6 +209,10 @@ void WatchFeed::share_pass(Past& past) {
     subscription->session->watcher.unmarked.insert(subscription);
   }
   touched_.clear();
+  if (stop == Stop::kBudget) {
+    lagging_.admit(position);
+    lagging_.passed(position);
+  }
   if (stop != Stop::kEnd) return;
   for (Session* session : lagging_.end_pass()) go_live(*session, past.end);
 }

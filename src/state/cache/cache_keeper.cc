@@ -163,12 +163,13 @@ void CacheKeeper::count_key(Keyspace& keys, CacheIndex& index, std::string_view 
   }
   std::optional<IndexedKey> now;
   bool is_evictable = false;
-  if (const auto record = keys.keys().stored(joined_qualified(index.database, key))) {
+  const Joined qualified = joined_qualified(index.database, key);
+  if (const auto record = keys.keys().stored(qualified)) {
     const storage::KeyHeader& header = record->header;
     const bool by_deadline =
         caches_.rules.limit_of(index.database).policy == EvictionPolicy::kVolatileTtl;
     is_evictable = caches_.rules.may_evict(index.database, key, header.deadline != 0);
-    now = {bytes_of_key_rows(key.size(), *record), by_deadline ? header.deadline : 0};
+    now = {bytes_of_key_rows(qualified.view().size(), *record), by_deadline ? header.deadline : 0};
     if (header.type == storage::kChunkedString) {
       now->bytes += StringHead::decode(record->value).size;
     } else if (header.type != storage::ValueType::kString && read_large(record->value)) {

@@ -52,7 +52,9 @@ class EventPrinter {
 
   Status print(UnixMillis stamp, const command::EventBatch& events) {
     if (events.overflowed()) {
-      cli::report(fmt::format("some events at {} lack their long values", time_text(stamp)));
+      cli::report(fmt::format(
+          "some events at {} lack their long values, or are of a large cache and left out",
+          time_text(stamp)));
     }
     for (const command::HistoryEvent event : events) {
       if (!is_wanted(stamp, event)) continue;

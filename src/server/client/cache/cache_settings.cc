@@ -141,11 +141,8 @@ void CacheSettings::change(const Session& session, const command::CacheOptions& 
 }
 
 void CacheSettings::look_after() {
-  constexpr uint64_t kBudgetShare = 16;
   replica::NodeState& state = loop_.node.state;
   const Config& config = loop_.config();
-  state.key_uses.set_counting(config.cache.lfu_log_factor, config.cache.lfu_decay_minutes);
-  state.key_uses.set_bytes_max(cache_bytes_of(config) / kBudgetShare);
   state.key_uses.set_has_peers(state.has_peers.load());
   const bool has_options = config.cache.policy != EvictionPolicy::kNone ||
                            !config.cache.databases.empty() || state.has_cache.load();

@@ -26,9 +26,11 @@ class CacheSettings {
 
   // Call this before commands run. So each loop logs the node's options ahead of its first write.
   void declare() {
-    if (checked_at_ != std::pair(loop_.node.state.shared_version.load(), loop_.feature_level())) {
-      send_report();
-    }
+    if (!is_declared()) send_report();
+  }
+  // Whether the cluster has all of this node's options that it needs.
+  bool is_declared() const {
+    return checked_at_ == std::pair(loop_.node.state.shared_version.load(), loop_.feature_level());
   }
   // Call this regularly on loop 0.
   void look_after();

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/client/disk_admission.h"
+
 namespace kvorum::server {
 
 namespace {
@@ -41,8 +43,10 @@ void Evictor::work() {
   }
   storage::View& view = reader_.view();
   const command::Caches caches = command::Caches::read(view);
+  // Counting adds rows. It may use the disk's margin, since that is how a full disk gets room.
+  const bool may_count = !state.lacks_space() || has_room_to_log(state);
   for (const command::CachePool& pool : caches.pools()) {
-    if (pool.is_counting && !is_counting_) count_more();
+    if (pool.is_counting && !is_counting_ && may_count) count_more();
     make_room({view, caches, pool, reader_.now(loop_.now()), loop_.config().cache.samples});
   }
 }

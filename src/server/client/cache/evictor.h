@@ -22,10 +22,8 @@ class Evictor {
  public:
   Evictor(LoopContext& loop, LocalReader& reader, OwnWrites& writes);
 
-  // Call this at the end of every turn, before the writes are sent.
-  void finish_turn() {
-    if (has_to_evict(loop_.node.state)) work();
-  }
+  // Call this at the end of every turn with has_to_evict(), before the writes are sent.
+  void work();
 
  private:
   using PoolName = std::optional<uint32_t>;  // see CachePool::database
@@ -34,7 +32,6 @@ class Evictor {
     uint64_t left_bytes = 0;      // of the excess, after the last turn
   };
 
-  void work();
   void count_more();
   void make_room(const Victims::Source& source);
   void send(const Victims::Source& source, std::span<const Victim> victims);

@@ -84,12 +84,19 @@ uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard)
 void ClusterShare::finish_turn() {
   if (loop_.context.number == 0) {
     loop_.context.loops.messages().finish_turn();
-    evictor_.finish_turn();
+    evict();
     tell_of_reads(kReadsInNote);
   }
   publisher_.send();
   refresh();
   reports_.finish_turn(reporters_);
+}
+
+// The operator may have restarted this node to raise a limit, so its options come first.
+void ClusterShare::evict() {
+  if (!has_to_evict(loop_.context.node.state)) return;
+  cache_settings_.declare();
+  if (cache_settings_.is_declared()) evictor_.work();
 }
 
 // All members hear of them, because any may be the next to choose victims.

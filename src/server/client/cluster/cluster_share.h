@@ -50,6 +50,7 @@ class ClusterShare {
   void look_after();
 
  private:
+  void evict();
   void tell_of_reads(size_t reads_min);
 
   ClusterParts loop_;
