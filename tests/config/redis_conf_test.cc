@@ -105,8 +105,7 @@ TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
       run({conf("hz 5\nwatchdog-period 1\nsave ''\nmaxmemory 1gb\nport 1\n"
                 "maxmemory-policy allkeys-lru\ndatabases 70000\n"
                 "maxmemory-clients 50%\nreplicaof no one")});
-  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 65536"),
-                                         HasSubstr("evicts nothing"), HasSubstr("kept on disk"),
+  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 65536"), HasSubstr("kept on disk"),
                                          HasSubstr("no effect: hz, save, watchdog-period")));
   EXPECT_EQ(cache_bytes_of(startup.config), 1U << 30);
   EXPECT_EQ(startup.config.server.max_pending_bytes, (1U << 30) / 100 * 50);
@@ -114,8 +113,39 @@ TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
   using ::testing::Pair;
   EXPECT_THAT(RuntimeSettings(startup.config).get(all),
               AllOf(Contains(Pair("maxmemory", "1073741824")), Contains(Pair("appendonly", "yes")),
-                    Contains(Pair("maxmemory-policy", "noeviction")),
+                    Contains(Pair("maxmemory-policy", "allkeys-lru")),
                     Contains(Pair("watchdog-period", "1"))));
+}
+
+TEST_F(RedisOptions, SayWhetherNewDataGetAHistory) {
+  EXPECT_FALSE(begins_history(config_of({"--save", ""})));
+  EXPECT_FALSE(begins_history(config_of({"--maxmemory-policy", "volatile-ttl"})));
+  EXPECT_TRUE(begins_history(config_of({"--save", "", "--appendonly", "yes"})));
+  EXPECT_TRUE(
+      begins_history(config_of({"--appendonly", "no", "--maxmemory-policy", "noeviction"})));
+  EXPECT_TRUE(begins_history(config_of({"--save", "", "--watch.history.max-bytes", "128mb"})));
+}
+
+TEST_F(RedisOptions, NameAPolicyWithoutConfirmingIt) {
+  const Config config = config_of({"--maxmemory", "2mb", "--maxmemory-policy", "ALLKEYS-LFU"});
+  EXPECT_EQ(config.cache.policy, EvictionPolicy::kAllLfu);
+  EXPECT_EQ(config.cache.max_bytes, 2U << 20);
+  EXPECT_EQ(cache_bytes_of(config), 64U << 20);
+  EXPECT_FALSE(config.given.cache_policy);
+  EXPECT_TRUE(config_of({"--cache.policy", "allkeys-lfu"}).given.cache_policy);
+  EXPECT_EQ(config_of({"--cache.max-bytes", "100gb"}).storage.cache_bytes, 0U);
+}
+
+TEST_F(RedisOptions, TakeALimitForEachDatabase) {
+  const Config config = config_of({conf("cache.databases 3:volatile-ttl:1gb 0:noeviction")});
+  EXPECT_THAT(
+      config.cache.databases,
+      ElementsAre(DatabaseLimit{0, {}}, DatabaseLimit{3, {EvictionPolicy::kVolatileTtl, 1 << 30}}));
+  for (const char* wrong : {"1", "1:lru:1mb", "1:allkeys-lru", "1:noeviction:1mb",
+                            "65536:noeviction", "1:allkeys-lru:x", "1:noeviction 1:noeviction"}) {
+    EXPECT_THAT(run({"--cache.databases", wrong}).errors, HasSubstr("1:allkeys-lru:512mb"))
+        << wrong;
+  }
 }
 
 TEST_F(RedisOptions, MeanTheSameToConfigSet) {

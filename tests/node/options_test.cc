@@ -500,15 +500,6 @@ void compared_patterns(Running& node) {
 
 using Show = std::function<void(Running&)>;
 
-// An option that kvorum cannot change: its current value is accepted, and any other is refused.
-Show fact(std::string name) {
-  return [name](Running& node) {
-    const std::string value = node.client.run("CONFIG", "GET", name).elements.at(1).text;
-    node.set(name, value);
-    EXPECT_TRUE(node.client.run("CONFIG", "SET", name, "17").is_error());
-  };
-}
-
 const std::map<std::string, Show>& effects() {
   static const std::map<std::string, Show> kEffects = {
       {"protected-mode", protected_mode},
@@ -555,8 +546,6 @@ const std::map<std::string, Show>& effects() {
       {"slowlog-log-slower-than", slow_commands},
       {"slowlog-max-len", slow_commands_kept},
       {"latency-monitor-threshold", latency_threshold},
-      {"maxmemory", fact("maxmemory")},
-      {"maxmemory-policy", fact("maxmemory-policy")},
   };
   return kEffects;
 }
@@ -566,6 +555,8 @@ std::vector<std::string> settable_options() {
   for (const config::Option& option : config::options()) {
     // These need certificates. The TLS tests in tests/clients and tests/cluster set each of them.
     if (option.path.starts_with("tls.")) continue;
+    // tests/server/eviction_test.cc sets each of these.
+    if (option.path.starts_with("cache.")) continue;
     // tests/clients/server_commands_test.py sets each of these.
     if (option.config_name.starts_with("commandlog-")) continue;
     // tests/cli/redis_habits_test.py covers the options that only Redis has.

@@ -83,6 +83,10 @@ class StateCheckTest : public testing::Test {
     compared_.push_back(slice);
     for (const raft::Member& member : core_.configuration().members) {
       if (member.id == silent_) continue;
+      if (member.id == kThird && tick_ < busy_until_) {
+        check_.excuse(member.id, entry.id.index);
+        continue;
+      }
       const uint64_t hash = hash_of_(member.id, slice);
       if (member.id != kLeader) check_.reported(member.id, entry.id.index, hash);
       if (member.id != kLeader) continue;
@@ -95,6 +99,7 @@ class StateCheckTest : public testing::Test {
       core_, [this](raft::NodeId member, const std::string&) { accused_.push_back(member); }};
   std::function<uint64_t(raft::NodeId, int slice)> hash_of_ = [](raft::NodeId, int) { return 7; };
   raft::NodeId silent_;
+  uint64_t busy_until_ = 0;  // the third member
   std::vector<int> compared_;
   std::vector<raft::NodeId> accused_;
   uint64_t tick_ = 0;
@@ -146,6 +151,17 @@ TEST_F(StateCheckTest, WithoutAMajorityItOnlyReports) {
   run(check_.request());
   EXPECT_THAT(check_.outcome().text, HasSubstr("no majority can say who is right"));
   EXPECT_THAT(accused_, IsEmpty());
+}
+
+TEST_F(StateCheckTest, AMemberThatIsBusyIsAskedAgainButNotForEver) {
+  busy_until_ = 2000;
+  step();
+  run(check_.request(), 2100);
+  EXPECT_TRUE(check_.outcome().equal);
+  EXPECT_GT(check_.equal_at(kThird), raft::Index());
+  busy_until_ = UINT64_MAX;
+  run(check_.request(), 6000);
+  EXPECT_THAT(check_.outcome().text, HasSubstr("no word in time from 3"));
 }
 
 TEST_F(StateCheckTest, AMemberThatIsGoneIsNotWaitedFor) {

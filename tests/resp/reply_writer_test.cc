@@ -112,6 +112,17 @@ std::string real(double value) {
   return text.substr(1, text.size() - 3);
 }
 
+TEST(ReplyWriter, CountsStringsTowardsItsLimitWithoutCopyingThem) {
+  std::string out;
+  ReplyWriter writer(out, Protocol::kResp2, 250);
+  writer.count_strings();
+  for (int i = 0; i < 2; ++i) writer.bulk(std::string(100, 'x'));
+  EXPECT_TRUE(out.empty() && !writer.incomplete());
+  EXPECT_NEAR(static_cast<double>(writer.counted_bytes()), 216, 10);
+  writer.bulk(std::string(100, 'x'));
+  EXPECT_TRUE(writer.incomplete());
+}
+
 TEST(ReplyWriter, WritesRealsShortAndReadable) {
   EXPECT_EQ(real(0), "0");
   EXPECT_EQ(real(-0.0), "-0");
