@@ -6,9 +6,10 @@ std::optional<std::string> failure_of(const SimulationOptions& options, Simulati
   try {
     sum.add(Simulation(options).run());
   } catch (const Violation& violation) {
-    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}{}",
+    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}{}{}",
                        violation.what(), options.seed, options.replicas,
-                       options.working_set_percent == 100 ? " --working-sets" : "");
+                       options.working_set_percent == 100 ? " --working-sets" : "",
+                       options.hazards.eviction ? " --with eviction" : "");
   }
   return std::nullopt;
 }
@@ -22,11 +23,12 @@ std::string describe(const SimulationReport& sum, uint64_t runs, double seconds)
   return fmt::format(
       "{} runs in {:.1f} s, {:.1f} million messages a minute: {} messages, {} events, {} nodes, {} "
       "elections, {} crashes, {} snapshots, {} batches acknowledged, {} not, {} reads, "
-      "{} write-backs, {} crashes within them, {} replies in {} runs with client loops",
+      "{} write-backs, {} crashes within them, {} replies in {} runs with client loops, {} "
+      "evictions, {} cache hits",
       runs, seconds, static_cast<double>(sum.messages) * 60 / seconds / 1e6, sum.messages,
       sum.events, sum.nodes, sum.elections, sum.crashes, sum.snapshots, sum.acknowledged,
       sum.errors, sum.reads, sum.working.write_backs, sum.working.crashes, sum.loop_replies,
-      sum.runs_with_loops);
+      sum.runs_with_loops, sum.evictions, sum.cache_hits);
 }
 
 }  // namespace kvorum::sim

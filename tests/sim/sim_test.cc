@@ -92,6 +92,28 @@ TEST(Simulation, MovesTheVotersBetweenSites) {
   EXPECT_GE(sum.site_moves, 3U);
 }
 
+TEST(Simulation, KeepsEveryPromiseBesideACache) {
+  const auto begin = Clock::now();
+  SimulationOptions options;
+  options.hazards.eviction = true;
+  SimulationReport sum;
+  const auto saw_everything = [&sum] {
+    return sum.evictions > 0 && sum.cache_hits > 0 && sum.cache_changes_told > 0 &&
+           sum.cache_losses > 0;
+  };
+  // In long runs, the other test of new seeds gets most of the time.
+  const auto end = begin + time_for_new_seeds() / 5;
+  uint64_t runs = 0;
+  for (options.seed = new_seed(); Clock::now() < end || (!saw_everything() && runs < 40);
+       ++runs, ++options.seed) {
+    const std::optional<std::string> failure = failure_of(options, sum);
+    ASSERT_FALSE(failure) << *failure;
+  }
+  const std::chrono::duration<double> elapsed = Clock::now() - begin;
+  fmt::print("{}\n", describe(sum, runs, elapsed.count()));
+  EXPECT_TRUE(saw_everything());
+}
+
 TEST(CostlySimulation, KeepsEveryPromiseWithFiftyReplicas) {
   SimulationOptions options;
   options.replicas = 50;

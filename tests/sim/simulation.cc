@@ -6,6 +6,7 @@
 #include "base/feature_level.h"
 #include "base/logger.h"
 #include "server/commands/command_rows.h"
+#include "tests/sim/cache/cache_clients.h"
 #include "tests/sim/clients/resp_clients.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/mutated_commands.h"
@@ -35,6 +36,7 @@ raft::Member member(NodeId id) {
 
 // From a stream of its own, so that the runs without loops do not depend on it.
 bool runs_client_loops(const SimulationOptions& options) {
+  if (options.hazards.eviction) return true;
   if (options.mutation != Mutation::kNone) {
     return std::ranges::find(kMutations, options.mutation, &MutationName::mutation)->needs_loops;
   }
@@ -57,6 +59,10 @@ void SimulationReport::add(const SimulationReport& other) {
   site_moves += other.site_moves;
   runs_with_loops += other.runs_with_loops;
   loop_replies += other.loop_replies;
+  evictions += other.evictions;
+  cache_hits += other.cache_hits;
+  cache_changes_told += other.cache_changes_told;
+  cache_losses += other.cache_losses;
   working.add(other.working);
 }
 
@@ -77,6 +83,7 @@ Simulation::Simulation(const SimulationOptions& options)
   faults_ = std::make_unique<Faults>(*this);
   incidents_ = std::make_unique<Incidents>(*this);
   watchers_ = std::make_unique<Watchers>(*this);
+  if (options.hazards.eviction) cache_clients_ = std::make_unique<CacheClients>(*this);
 }
 
 Simulation::~Simulation() = default;
@@ -154,6 +161,8 @@ MemberOptions Simulation::draw_member_options(NodeId id) {
   // Such a member does not report its clock, so a wrong one could mislead the others.
   options.old_version =
       faulty_ && wrong_clock_ == raft::kNoNode && replicas_ == 0 && world_.chance(50);
+  // Caches need their feature level.
+  if (options_.hazards.eviction) options.stage.hold_feature_level = options.old_version = false;
   options.stage.history_bytes_max = world_.random(20'000);
   options.stage.history_age_max_ms = world_.random(1000);
   return options;
@@ -178,6 +187,8 @@ void Simulation::first_nodes() {
     // Often it rises while commands arrive.
     configuration.level = world_.chance(30) ? kReadsCarryTime : kFeatureLevelMax;
   }
+  // Otherwise the cache only begins once the level has risen, which may take seconds.
+  if (options_.hazards.eviction && !world_.one_in(4)) configuration.level = kFeatureLevelMax;
   for (uint64_t id = 1; id <= voters; ++id) {
     configuration.voters.emplace_back(id);
     configuration.members.push_back(member(NodeId(id)));
@@ -310,6 +321,7 @@ SimulationReport Simulation::run_phases() {
   faults_->schedule();
   watchers_->start();
   if (resp_clients_) resp_clients_->start();
+  if (cache_clients_) cache_clients_->start();
   world_.run_until(kFaultTime);
   end_faults();
   world_.run_until(world_.now() + kSettleTime);
@@ -326,6 +338,7 @@ SimulationReport Simulation::run_phases() {
   world_.run_until(world_.now() + lasts);
   loaded_ = false;
   if (resp_clients_) resp_clients_->finish();
+  if (cache_clients_) cache_clients_->finish();
   world_.run_until(world_.now() + kAnswerTime);
   // A key may be expiring at this moment.
   for (int i = 0; i < 20 && !(members_stand_together() && watchers_->know_everything()); ++i) {
@@ -389,6 +402,7 @@ void Simulation::check_recovered() {
     writes_->check_final_state(*node);
   }
   watchers_->check_final_state();
+  if (cache_clients_) cache_clients_->check_final_state();
 }
 
 SimulationReport Simulation::report() {
@@ -406,6 +420,7 @@ SimulationReport Simulation::report() {
   report.runs_with_loops = resp_clients_ ? 1 : 0;
   report.loop_replies = resp_clients_ ? resp_clients_->replies() : 0;
   report.working = working_counts_;
+  if (cache_clients_) cache_clients_->add_to(report);
   return report;
 }
 

@@ -26,6 +26,7 @@
 
 namespace kvorum::sim {
 
+class CacheClients;
 class RespClients;
 
 // Faults besides losses, crashes and slowness.
@@ -46,6 +47,8 @@ struct Hazards {
   bool changed_timeouts = true;
   // In half of the seeds, the nodes also run real client loops.
   bool client_loops = true;
+  // A database is a cache; implies client loops. Off, so that the recorded seeds keep their course.
+  bool eviction = false;
 };
 
 struct SimulationOptions {
@@ -73,6 +76,10 @@ struct SimulationReport {
   uint64_t site_moves = 0;
   uint64_t runs_with_loops = 0;
   uint64_t loop_replies = 0;
+  uint64_t evictions = 0;
+  uint64_t cache_hits = 0;
+  uint64_t cache_changes_told = 0;  // to watchers
+  uint64_t cache_losses = 0;        // `lost` marks
   WorkingCounts working;
 
   void add(const SimulationReport& other);
@@ -95,6 +102,8 @@ class Simulation {
   Reads& reads() { return *reads_; }
   bool has_client_loops() const { return resp_clients_ != nullptr; }
   RespClients& resp_clients() { return *resp_clients_; }
+  // Null without the hazard `eviction`.
+  CacheClients* cache_clients() { return cache_clients_.get(); }
   Mutation mutation() const { return options_.mutation; }
   const command::CommandTable& table() const { return table_; }
   const std::map<std::string, Image>& snapshots() const { return network_->snapshots(); }
@@ -165,6 +174,7 @@ class Simulation {
   std::unique_ptr<Writes> writes_;
   std::unique_ptr<Reads> reads_;
   std::unique_ptr<RespClients> resp_clients_;  // null without client loops
+  std::unique_ptr<CacheClients> cache_clients_;
   std::unique_ptr<Faults> faults_;
   std::unique_ptr<Incidents> incidents_;
 };

@@ -38,6 +38,10 @@ bool is_refusal_of_loop(std::string_view error) {
 
 }  // namespace
 
+bool is_lost_rider(std::string_view error, Node& node, uint64_t snapshots) {
+  return has_text(error, "the writes around this read") && node.store().replacements() > snapshots;
+}
+
 RespClient::RespClient(Simulation& simulation, Node& node, size_t number)
     : simulation_(simulation),
       world_(simulation.world()),
@@ -71,7 +75,8 @@ void RespClient::send(RespRequest request) {
   }
   pipe_->write(bytes);
   const bool must_succeed = simulation_.resp_clients().must_serve(node_);
-  open_.push_back({std::move(request), world_.now(), now(), must_succeed});
+  open_.push_back(
+      {std::move(request), world_.now(), now(), must_succeed, node_.store().replacements()});
 }
 
 void RespClient::half_close() {
@@ -143,7 +148,8 @@ void RespClient::take_error(const Open& open, const std::string& error) {
   // These follow from an earlier error, from an old member, or from a snapshot.
   const bool excused = has_text(error, "needs feature level") ||
                        has_text(error, "because of previous errors") ||
-                       (command == "EXEC" && !queued_) || has_text(error, "its reply is lost");
+                       (command == "EXEC" && !queued_) || has_text(error, "its reply is lost") ||
+                       is_lost_rider(error, node_, open.snapshots);
   if (!excused && !uncertain && !is_refusal_of_loop(error)) violated(open, "it got " + error);
   if (!excused && open.must_succeed && !ended_ && simulation_.resp_clients().must_serve(node_)) {
     violated(open, "it fails without a fault: " + error);

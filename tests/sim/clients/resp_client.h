@@ -37,6 +37,10 @@ struct RespRequest {
   std::function<void()> unknown = [] {};
 };
 
+// Whether a read has failed because a snapshot skipped the batch that it rode with. `snapshots`:
+// how many the node had installed when the read was sent.
+bool is_lost_rider(std::string_view error, Node& node, uint64_t snapshots);
+
 class RespClient {
  public:
   RespClient(Simulation& simulation, Node& node, size_t number);
@@ -71,6 +75,7 @@ class RespClient {
     Time sent = 0;
     Moment arrived;
     bool must_succeed = false;
+    uint64_t snapshots = 0;                   // that the node had installed
     std::optional<Time> servable_since = {};  // Node::time_awake()
   };
 

@@ -1,6 +1,7 @@
 // What the stages of a simulated node tell its clients and its client loops.
 #include <utility>
 
+#include "tests/sim/cache/cache_clients.h"
 #include "tests/sim/clients/watchers.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/node.h"
@@ -23,6 +24,7 @@ void Node::batch_executed(uint32_t loop, uint64_t batch,
 void Node::events(std::shared_ptr<const replica::LiveEvents> events) {
   if (simulation_.mutation() == Mutation::kSwallowEvents && world_.one_in(50)) return;
   if (tells_all_) simulation_.judge().events(id_, seen_, events->events);
+  if (CacheClients* clients = simulation_.cache_clients()) clients->events(id_, events->events);
   if (loops() != nullptr) loops()->gateway().events(events);
   if (stages_ != nullptr) watches().live(std::move(events));
 }
