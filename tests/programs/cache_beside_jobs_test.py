@@ -17,6 +17,7 @@ from eviction import caches
 LIMIT = harness.sized(1, 32) << 20
 VOLUME = 10 * LIMIT
 POPULAR = 10
+NEW_IN_REQUEST = 10
 WAITING = 100  # jobs that are older than every page, and that nobody reads
 
 
@@ -37,19 +38,18 @@ class Site:
         self.wrong = []
         self.is_closing = False
 
-    def request(self, number):
-        found = self.cache.get(f"page:{number}")
-        if found is None:
-            self.cache.set(f"page:{number}", page(number), timeout=None)
-            self.stored_bytes += len(page(number))
-        elif found != page(number):
-            self.wrong.append(number)
+    def request(self, numbers):
+        pages = {f"page:{number}": page(number) for number in numbers}
+        found = self.cache.get_many(pages)
+        self.wrong += [key for key in found if found[key] != pages[key]]
+        missing = {key: pages[key] for key in pages if key not in found}
+        self.cache.set_many(missing, timeout=None)
+        self.stored_bytes += sum(map(len, missing.values()))
 
     def serve(self):
         while self.stored_bytes < VOLUME and not self.is_closing:
-            self.request(self.pages % POPULAR)
-            self.request(self.pages)
-            self.pages += 1
+            self.request([*range(POPULAR), *range(self.pages, self.pages + NEW_IN_REQUEST)])
+            self.pages += NEW_IN_REQUEST
 
 
 def serve_despite_a_kill(site, servers, journal):
