@@ -285,6 +285,23 @@ class Containers(unittest.TestCase):
         self.assertIn('"/srv/data"', self.output(box, "--print-config", 0))
         box = self.container(REDIS_DATA_DIR="./on/the/host")
         self.assertIn("REDIS_DATA_DIR has no effect", self.output(box, "--check-config", 0))
+        box = self.container(files={"/srv/file": self.file("")}, REDIS_DATA_DIR="/srv")
+        self.assertIn("/srv is not on a volume", self.output(box, "--check-config", 0))
+
+    def test_an_interrupted_load_of_bitnamis_file_is_repeated(self):
+        volume = self.volume(1001, "appendonlydir")
+        box = self.container({BITNAMI: volume}, ALLOW_EMPTY_PASSWORD="yes")
+        with self.running(box, user=1001) as client:
+            client.call("DEL", "from")
+        (volume / "data/loading").touch()
+        with self.running(box, user=1001) as client:
+            self.assertEqual(client.call("GET", "from"), b"aof")
+
+    def test_it_does_not_guess_between_a_dump_and_an_append_only_file(self):
+        volume = self.volume(999, "dump.rdb", "appendonlydir")
+        box = self.container({"/data": volume}, ALLOW_EMPTY_PASSWORD="yes")
+        self.assertIn("Choose the current one", self.refusal(box))
+        self.output(box, "--appendonly no --check-config", 0)
 
     def test_no_data_are_ignored_silently(self):
         both = {"/data": self.volume(999, "dump.rdb"), BITNAMI: self.volume(1001, "dump.rdb")}
