@@ -169,6 +169,22 @@ class Addresses(unittest.TestCase):
                 self.assertEqual(sentinel("PRIMARY", "mymaster"), sentinel("MASTER", "mymaster"))
                 self.assertEqual(sentinel("PRIMARIES"), sentinel("MASTERS"))
 
+    def test_members_with_copied_options_keep_different_addresses(self):
+        ports = [harness.free_port() for _ in range(2)]
+        copied = "--cluster-enabled yes --cluster-announce-ip 192.0.2.1 --cluster-announce-port 7"
+        joining = ["--peer-port", ports[1], "--join", f"127.0.0.1:{ports[0]}"]
+        with Server(*copied.split(), "--peer-port", ports[0], kind="kvorum") as first:
+            with Server(*copied.split(), *joining, kind="kvorum") as second:
+                first.start()
+                second.start()
+
+                def addresses():
+                    lines = first.call("CLUSTER", "NODES").splitlines()
+                    return {line.split()[1].split(b"@")[0] for line in lines}
+
+                harness.wait_until(lambda: len(addresses()) == 2, "both are listed")
+                self.assertIn(b"127.0.0.1:%d" % first.port, addresses())
+
     def test_the_zone_is_shown_once_it_is_set(self):
         with Server(kind="kvorum") as server:
             self.assertNotIn(b"availability_zone", server.start().call("HELLO"))

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/logger.h"
 #include "base/parse_number.h"
 #include "raft/configuration.h"
 #include "replica/members/membership.h"
@@ -15,6 +16,33 @@ namespace {
 
 constexpr std::chrono::milliseconds kTopologyPeriod{100};
 constexpr uint64_t kElectionTimeoutsUntilDown = 3;
+
+// A copied redis.conf makes several members announce one address, so clients could not follow a
+// fail-over. Each gets the host of its peer address instead, and a port at the same distance from
+// its peer port as this node's. False if there are no such members.
+bool tell_copies_apart(Topology& topology, const raft::Configuration& cluster,
+                       const Config& config) {
+  if (!config.raft.advertise_client.empty() ||
+      (announced_host(config).empty() && announced_port(config) == 0)) {
+    return false;
+  }
+  const auto peer_address = [&cluster](raft::NodeId id) {
+    const raft::Member* member = raft::find_member(cluster.members, id);
+    return net::parse_address(member != nullptr ? member->peer_address : "");
+  };
+  const Result<net::Address> own = peer_address(topology.self);
+  const uint16_t own_port = config.server.port != 0 ? config.server.port : config.tls.port;
+  std::vector<std::string> announced;
+  for (const Topology::Member& member : topology.members) announced.push_back(member.client.text());
+  bool found = false;
+  for (Topology::Member& member : topology.members) {
+    const Result<net::Address> peer = peer_address(member.id);
+    if (!own || !peer || std::ranges::count(announced, member.client.text()) == 1) continue;
+    member.client = {peer->host, static_cast<uint16_t>(peer->port - own->port + own_port), {}};
+    found = true;
+  }
+  return found;
+}
 
 }  // namespace
 
@@ -75,6 +103,12 @@ void TopologyTracker::update(const raft::CoreStatus& status) {
     member.distant =
         configured.replica && configured.site != config_->node.site && member.id != status.id;
     set_health(member, status, *before, now->leader);
+  }
+  if (tell_copies_apart(*now, status.configuration, *config_) &&
+      before->members.size() != now->members.size()) {
+    log_warning(
+        "several members announce the same address, so clients are told other ones: give each "
+        "member its own replica-announce-* or cluster-announce-* options, or remove them");
   }
   // First, so that a client that reacts to a message finds the new state.
   node_.publish_topology(now);
