@@ -539,6 +539,39 @@ scripts:
   # CONFIG SET scripts.max_memory_bytes
   #max_memory_bytes: 1GiB
 
+cache:
+  # Which keys are evicted when the data reach cache.max_bytes. The policies are those of Redis,
+  # such as allkeys-lru or volatile-ttl. It applies to the whole cluster, in all databases that
+  # cache.databases does not list.
+  # CONFIG SET maxmemory-policy
+  #policy: noeviction
+
+  # Size of the data at which cache.policy evicts keys. It may exceed the memory. 0 means no limit.
+  # As maxmemory at a start, it also sets storage.cache_bytes.
+  # CONFIG SET maxmemory
+  #max_bytes: 0
+
+  # Databases that have an eviction policy and a limit of their own. 1:allkeys-lru:512mb makes
+  # database 1 a cache, and 0:noeviction exempts database 0 from cache.policy. The list applies to
+  # the whole cluster.
+  # CONFIG SET cache.databases
+  #databases: []
+
+  # Number of keys that the leader compares for each key that it evicts. More samples give a better
+  # choice, and take more time.
+  # CONFIG SET maxmemory-samples
+  #samples: 5
+
+  # How slowly the access counter of the LFU policies grows. With 10, it reaches its maximum of 255
+  # after about a million uses.
+  # CONFIG SET lfu-log-factor
+  #lfu_log_factor: 10
+
+  # Minutes after which the access counter of the LFU policies drops by one. 0 means that it never
+  # drops.
+  # CONFIG SET lfu-decay-time
+  #lfu_decay_minutes: 1
+
 watch:
   # Whether to serve __watch__ subscriptions.
   #enabled: true
@@ -571,7 +604,9 @@ watch:
 
   history:
     # Maximum size of the history of changes, from which watches resume and slow watchers catch up.
-    # 0 disables the history. The leader's setting applies to all nodes of a cluster.
+    # 0 disables the history. The leader's setting applies to all nodes of a cluster. If Redis'
+    # options turn persistence off or name an eviction policy, a new data folder keeps no history
+    # unless this option is given.
     # CONFIG SET watch.history.max_bytes
     #max_bytes: 128MiB
 

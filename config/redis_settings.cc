@@ -181,11 +181,21 @@ MaybeError read_tls_protocols(RedisReading& reading, const Option& option, std::
   return option.value.parse(reading.config, versions);
 }
 
+MaybeError read_pubsub_default(RedisReading& reading, const Option& option, std::string_view text) {
+  if (to_lower(text) == "allchannels") {
+    reading.warnings.emplace_back(
+        "acl-pubsub-default applies only to the users of `user` lines and the aclfile: give ACL "
+        "SETUSER the rule allchannels");
+  }
+  return option.value.parse(reading.config, text);
+}
+
 void add_access(Rows& rows) {
   existing_row(rows, "tls-protocols").read_value = read_tls_protocols;
   add_setting(
       rows, "acl-pubsub-default", kAtRunTime,
-      choice(FIELD(redis.users_get_all_channels), {{"allchannels", 1}, {"resetchannels", 0}}));
+      choice(FIELD(redis.users_get_all_channels), {{"allchannels", 1}, {"resetchannels", 0}}))
+      .read_value = read_pubsub_default;
   for (const char* name : {"port", "bind", "tls-port", "tls-cluster"})
     existing_row(rows, name).change = Change::kToSame;
 }
