@@ -284,7 +284,7 @@ TEST_P(LargeReads, OfAPipelineLetOthersRun) {
 // The pool has no threads, so every read stays in the queue.
 TEST(LongReadQueue, LimitsTheArgumentsOfAllWaitingReadsTogether) {
   command::testing::TestStore store(command::testing::StoreKind::kMemory);
-  const replica::NodeState state;
+  replica::NodeState state;
   const ManualClock clock;
   const RuntimeSettings settings{Config()};
   LoopGroup loops;

@@ -122,7 +122,7 @@ TEST_P(CacheTest, KeepsTrueCountsAndEqualStoresThroughRandomCommands) {
       const CacheLimit each{policies[i / 100 % std::size(policies)], 1 << 30};
       on_both(batch_setting_caches({{1, each}, {2, {kAllLfu, 1 << 30}}}));
     }
-    on_both(batch_with(in_database(i % 7 < 5 ? 1 : i % 3, commands[i])));
+    on_both(batch_with(in_database(i % 7 < 5 ? 1 : static_cast<uint32_t>(i % 3), commands[i])));
     if (i % 230 == 0) on_both(batch_with({"SWAPDB", "1", i % 460 == 0 ? "0" : "2"}));
     if (i % 20 != 19) continue;
     BatchBuilder due;
