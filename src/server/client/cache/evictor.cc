@@ -16,8 +16,9 @@ namespace {
 constexpr size_t kVictimsInCommandMax = 512;
 constexpr size_t kVictimKeyBytesMax = 64 << 10;
 constexpr uint64_t kKeysCountedAtOnce = 1024;
-// A turn ends after the first number, unless the cache grows faster than that makes room.
-constexpr size_t kVictimsInTurn = 2048;
+// Requests of all databases wait behind the victims in flight. So there are only more of them than
+// the first number while that cannot keep up with the clients' writes.
+constexpr size_t kVictimsInFlight = 2048;
 constexpr size_t kVictimsInTurnMax = 1 << 16;
 constexpr std::chrono::milliseconds kPauseAfterEvictionError{100};
 
@@ -59,26 +60,33 @@ void Evictor::count_more() {
   });
 }
 
+// An applied victim counts twice until its reply comes. That dip and its end are no growth.
+uint64_t Evictor::Progress::take_growth(const command::CachePool& expected) {
+  if (max_bytes != expected.limit.max_bytes) known_bytes = expected.bytes;
+  max_bytes = expected.limit.max_bytes;
+  const uint64_t growth = expected.bytes - std::min(expected.bytes, known_bytes);
+  if (growth > 0 || victims == 0) known_bytes = expected.bytes;
+  return growth;
+}
+
 void Evictor::make_room(const Victims::Source& source) {
   Progress& progress = progress_[source.pool.database];
   command::CachePool expected = source.pool;
   expected.bytes -= std::min(expected.bytes, progress.promised_bytes);
-  const uint64_t left_before = std::exchange(progress.left_bytes, 0);
+  const uint64_t growth = progress.take_growth(expected);
   if (!expected.needs_eviction()) return;
   const uint64_t excess = expected.excess_bytes();
-  const uint64_t growth = excess - std::min(excess, left_before);
   std::vector<Victim> victims;
   uint64_t bytes = 0;
   while (bytes < excess) {
-    if (victims.size() >= (bytes < growth ? kVictimsInTurnMax : kVictimsInTurn)) {
-      loop_.events.look_again();
-      break;
-    }
+    const bool keeps_up = bytes >= growth + growth / 4;
+    if (keeps_up && progress.victims + victims.size() >= kVictimsInFlight) break;
+    if (victims.size() >= kVictimsInTurnMax) break;
     const uint64_t more = victims_.choose(source, excess - bytes, victims);
     if (more == 0) break;
     bytes += more;
   }
-  progress.left_bytes = excess - std::min(excess, bytes);
+  progress.known_bytes -= std::min(progress.known_bytes, bytes);
   for (std::span<const Victim> rest(victims); !rest.empty();) {
     size_t count = 0;
     for (size_t key_bytes = 0;
@@ -100,8 +108,10 @@ void Evictor::send(const Victims::Source& source, std::span<const Victim> victim
     bytes += victim.bytes;
   }
   Progress& progress = progress_[source.pool.database];
+  progress.victims += victims.size();
   progress.promised_bytes += bytes;
   writes_.send_brief(words, [this, &progress, bytes, all = std::move(ids)](std::string_view reply) {
+    progress.victims -= all.size();
     progress.promised_bytes -= bytes;
     for (const command::KeyUses::Id id : all) victims_.release(id);
     note_reply(reply);

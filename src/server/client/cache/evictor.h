@@ -28,8 +28,13 @@ class Evictor {
  private:
   using PoolName = std::optional<uint32_t>;  // see CachePool::database
   struct Progress {
-    uint64_t promised_bytes = 0;  // of the victims in flight
-    uint64_t left_bytes = 0;      // of the excess, after the last turn
+    // By how much clients have filled the pool since the last call.
+    uint64_t take_growth(const command::CachePool& expected);
+
+    size_t victims = 0;           // in flight
+    uint64_t promised_bytes = 0;  // of those victims
+    uint64_t max_bytes = 0;       // the limit at the last turn
+    uint64_t known_bytes = 0;     // what the pool was expected to hold after that turn
   };
 
   void count_more();
