@@ -6,6 +6,7 @@ import datetime
 import json
 import random
 import signal
+import subprocess
 import sys
 import time
 import unittest
@@ -392,6 +393,27 @@ class WithoutHistory(WatchCase):
         self.assertIn("no longer", self.kvorum("rollback", "k", "1-0", status=1))
         self.watch("k", "--after", "1-0")
         self.wait_for("out", "1-0 lost\n")
+
+    def test_a_watch_resumes_while_a_cache_is_busy(self):
+        cache = ("--cache.databases", "0:allkeys-lru:1mb")
+        server = self.enterContext(harness.running("kvorum", *cache))
+        self.nodes = [server]
+        load = ["redis-benchmark", "-p", str(server.port), "-t", "set", "-n", "1000000000", "-q"]
+        writer = subprocess.Popen(
+            load, stdout=subprocess.DEVNULL, preexec_fn=harness.die_with_parent
+        )
+        self.addCleanup(writer.wait)
+        self.addCleanup(writer.kill)
+        call = self.enterContext(server.client()).call
+        harness.wait_until(lambda: call("DBSIZE"), "the first write", WAIT_SECONDS, pause=0.01)
+        self.watch("k", "--after", "1-0")
+
+        def arrives():
+            call("SET", "k", "next")
+            return "next" in self.read("out")
+
+        harness.wait_until(arrives, "a change after the gap", WAIT_SECONDS, pause=0.05)
+        self.assertIn(self.read("out").count("lost"), (1, 2))
 
 
 if __name__ == "__main__":

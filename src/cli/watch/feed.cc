@@ -88,10 +88,15 @@ Result<std::optional<client::Event>> Feed::next() {
   if (!step) {
     if (step.error().kind != client::ErrorKind::kCompacted) return failed(step.error());
     subscribed_ = false;
-    return client::Event::lost(lost_after_);
+    if (std::exchange(offered_, position()) != lost_after_) return client::Event::lost(lost_after_);
+    // No id of a busy cache stays valid. The loss is reported once the new watch has begun.
+    offered_.clear();
+    follower_.start_over();
+    return std::nullopt;
   }
   has_worked_ = true;
   if (step->event) reported_.clear();
+  if (step->after_gap) return client::Event::lost(lost_after_);
   return step->event;
 }
 

@@ -49,6 +49,7 @@ class Feed {
   client::Follower follower_;
   resp::Value message_;
   std::string lost_after_;
+  std::string offered_;  // the id from which the last refusal said that a watch can resume
   Deadline silent_at_{};
   std::string reported_;  // the last failure, so that it is not repeated
   bool subscribed_ = false;
