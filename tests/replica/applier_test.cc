@@ -211,17 +211,13 @@ TEST_F(ApplierTest, LeavesTheEventsOfAVeryHeavyEntryToTheHistory) {
   EXPECT_THAT(listener_.heard, ElementsAre("skipped", "done 2/1"));
 }
 
-// A new listener may have read the state before the change, and would otherwise never learn of it.
-TEST_F(ApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenMeanwhile) {
+// A new listener may have read the state before the change, and cannot read the event back.
+TEST_F(ApplierTest, TellsWhoBeganToListenMeanwhileIfThereIsNoHistory) {
   clock_.begins_at_look = 1;
   command::BatchBuilder batch;
   add(batch, {"SET", "a", "1"});
   apply(batch);
-  EXPECT_THAT(listener_.heard, ElementsAre("skipped", "done 2/1"));
-  add(batch, {"SET", "a", "2"});
-  apply(batch);
-  EXPECT_THAT(listener_.heard,
-              ElementsAre("skipped", "done 2/1", "executed 2/2: 2", "1 events", "done 2/2"));
+  EXPECT_THAT(listener_.heard, ElementsAre("executed 2/1: 1", "1 events", "done 2/1"));
 }
 
 class ReplayingApplierTest : public ApplierTest {
@@ -275,6 +271,16 @@ TEST_F(FilteringApplierTest, TellsOfKeysThatSomebodyListensTo) {
   EXPECT_THAT(listener_.heard,
               ElementsAre("executed 2/2: 1", "1 events", "done 2/2", "done 2/3", "0 events"));
   EXPECT_EQ(listener_.last.revision, 2U) << "how far it has come it says all the same";
+}
+
+// A new listener may have read the state before the change, and would otherwise never learn of it.
+TEST_F(FilteringApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenMeanwhile) {
+  clock_.begins_at_look = 2;
+  set("a");
+  EXPECT_THAT(listener_.heard, ElementsAre("skipped", "done 2/2"));
+  set("a");
+  EXPECT_THAT(listener_.heard,
+              ElementsAre("skipped", "done 2/2", "executed 2/3: 2", "1 events", "done 2/3"));
 }
 
 TEST_F(FilteringApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenWhileSomeWereDropped) {

@@ -67,6 +67,7 @@ TEST_P(Eviction, CountsReadsAsTheOptionsSay) {
 class CacheWatchTest : public WatchFeedTest {
  protected:
   CacheWatchTest() {
+    command::testing::set_feature_level(store_, kFeatureLevelMax);
     apply(command::testing::batch_setting_caches({{0, {EvictionPolicy::kAllLru, 1 << 20}}}));
   }
   const std::string durable_ = command::qualify(1, "d");

@@ -117,7 +117,8 @@ TEST_P(History, HoldsTheEventsOfEveryCommand) {
     }
   });
   for (const EventKind& kind : events::kAll) {
-    EXPECT_TRUE(kinds.contains(kind.number)) << kind.name;
+    // Only caches evict, and they have no history.
+    EXPECT_EQ(kinds.contains(kind.number), kind.name != "evicted") << kind.name;
   }
   EXPECT_EQ(run.history(), all);
 }

@@ -216,7 +216,8 @@ TEST(EventKinds, KeepTheirNumbers) {
       "zremrangebyrank zremrangebylex zpopmin zpopmax zunionstore zinterstore zdiffstore "
       "zrangestore geosearchstore georadiusstore lpush rpush lpop rpop linsert lset lrem "
       "ltrim sortstore xadd xtrim xdel xsetid xgroup-create xgroup-createconsumer "
-      "xgroup-setid xgroup-destroy xgroup-delconsumer setbit pfadd move_from move_to swapdb");
+      "xgroup-setid xgroup-destroy xgroup-delconsumer setbit pfadd move_from move_to swapdb "
+      "evicted");
   uint64_t number = 0;
   for (std::string name; names >> name;) {
     const EventKind* kind = find_event_kind(++number);
