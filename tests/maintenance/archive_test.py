@@ -6,6 +6,7 @@ import os
 import re
 import resource
 import shutil
+import signal
 import subprocess
 import unittest
 import urllib.request
@@ -275,8 +276,18 @@ class Archiving(OneNode):
             oldest = int(min(strand.glob("*.log"), default=strand / "0.log").stem)
             return running.output().count("removed") >= 4 and oldest > index + 1
 
+        def frozen_with_two():
+            """There is a third base while the newest is verified."""
+            running.process.send_signal(signal.SIGSTOP)
+            os.waitpid(running.process.pid, os.WUNTRACED)
+            if len(list(strand.glob("base-*"))) == 2:
+                return True
+            running.process.send_signal(signal.SIGCONT)
+            return False
+
         wait_until(trimmed, "old bases and their log are removed")
-        running.stop()
+        wait_until(frozen_with_two, "only the kept bases are left")
+        running.kill()
         self.assertEqual(self.strands(), [strand])
         bases = sorted(strand.glob("base-*"))
         self.assertEqual(len(bases), 2)
