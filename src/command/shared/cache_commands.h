@@ -1,5 +1,4 @@
 // The commands in the log that concern caches. Clients cannot send them. Since feature level 11.
-//
 //   CACHEOPTIONS report        see cache_reports.h
 //   COUNTCACHE keys            counts about so many keys of a database that has become a cache
 //   EVICT revision key*        the leader's victims, chosen in a state with this revision

@@ -12,8 +12,8 @@
 #include "base/result.h"
 #include "command/shared/cache_reports.h"
 #include "config/runtime_settings.h"
-#include "server/client/cluster/own_writes.h"
 #include "server/client/local_reader.h"
+#include "server/client/own_writes.h"
 #include "server/session/loop_context.h"
 #include "state/cache/caches.h"
 

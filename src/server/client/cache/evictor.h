@@ -9,8 +9,8 @@
 #include <span>
 
 #include "server/client/cache/victims.h"
-#include "server/client/cluster/own_writes.h"
 #include "server/client/local_reader.h"
+#include "server/client/own_writes.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {

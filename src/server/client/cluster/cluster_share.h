@@ -15,12 +15,12 @@
 #include "server/client/cache/evictor.h"
 #include "server/client/cluster/cluster_parts.h"
 #include "server/client/cluster/dead_reporters.h"
-#include "server/client/cluster/own_writes.h"
 #include "server/client/cluster/secret_prefixes.h"
 #include "server/client/cluster/shared_options.h"
 #include "server/client/cluster/subscriber_reports.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/messages/publisher.h"
+#include "server/client/own_writes.h"
 
 namespace kvorum::server {
 

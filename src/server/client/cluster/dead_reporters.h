@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "command/shared/subscriber_counts.h"
-#include "server/client/cluster/own_writes.h"
 #include "server/client/cluster/surveys.h"
+#include "server/client/own_writes.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
