@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cmath>
 #include <cstdint>
+#include <exception>
 #include <iostream>
 #include <iterator>
 #include <string>
@@ -220,6 +221,11 @@ class CacheLoad {
 }  // namespace kvorum::benchmarks
 
 int main() {
-  kvorum::benchmarks::CacheLoad(kvorum::benchmarks::read_job(std::cin)).run();
-  return 0;
+  try {
+    kvorum::benchmarks::CacheLoad(kvorum::benchmarks::read_job(std::cin)).run();
+    return 0;
+  } catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
+    return 1;
+  }
 }
