@@ -97,13 +97,20 @@ class Scenes(unittest.TestCase):
     def test_with_the_clients_on_three_nodes(self):
         self.play(3)
 
-    def test_a_move_does_not_change_which_key_got_elements_first(self):
+    def play_pipelines(self, *pipelines):
+        """Each client sends one. Semicolons separate its commands."""
         recorder, kvorum = self.start(1)
-        lines = ["BLMOVE l1 l2 RIGHT RIGHT 0", "BRPOP l2 l1 0", "RPUSH l1 a b"]
-        scene = [steps.Step(steps.SEND, n, (steps.alone(line),)) for n, line in enumerate(lines)]
+        units = [tuple(map(steps.alone, each.split("; "))) for each in pipelines]
+        scene = [steps.Step(steps.SEND, client, sent) for client, sent in enumerate(units)]
         self.assertTrue(recorder.restart(scene))
         if found := failure(kvorum, recorder.played, WAIT_SECONDS):
             self.fail(report(*found))
+
+    def test_a_move_does_not_change_which_key_got_elements_first(self):
+        self.play_pipelines("BLMOVE l1 l2 RIGHT RIGHT 0", "BRPOP l2 l1 0", "RPUSH l1 a b")
+
+    def test_one_zadd_serves_several_clients_before_the_next(self):
+        self.play_pipelines("BZPOPMIN z1 0", "BZPOPMIN z1 0", "ZADD z1 2 a 1 b; ZADD z1 0 c")
 
 
 if __name__ == "__main__":

@@ -178,10 +178,20 @@ void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   found.write_array();
 }
 
-// Its members may be equal, so only the first one is certain.
+// Members may be equal. Only the first few are compared, because this runs for every ZADD.
 uint64_t pushed_by_zadd(Args args) {
-  const auto only_updates = [](std::string_view word) { return is_word(word, "xx"); };
-  return std::ranges::any_of(args.subspan(2), only_updates) ? 0 : 1;
+  constexpr size_t kComparedMax = 16;
+  AddOptions options;
+  size_t first = 2;
+  while (first < args.size() && take_zadd_option(args[first], options)) ++first;
+  if (options.only_old) return 0;
+  uint64_t distinct = 0;
+  for (size_t i = first + 1; i < std::min(args.size(), first + 2 * kComparedMax); i += 2) {
+    size_t same = first + 1;
+    while (args[same] != args[i]) same += 2;
+    if (same == i) ++distinct;
+  }
+  return distinct;
 }
 
 constexpr CommandSpec kZsetBasicRows[] = {
