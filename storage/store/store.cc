@@ -44,7 +44,10 @@ uint64_t engine_bytes_max(const StoreOptions& options) {
 
 uint64_t engine_bytes_for(const StoreOptions& options, uint64_t file_bytes) {
   constexpr uint64_t kUnitBytes = 16 << 20;
-  return std::min(engine_bytes_max(options), (1 + file_bytes / 32 / kUnitBytes) * kUnitBytes);
+  const uint64_t bytes = (1 + file_bytes / 32 / kUnitBytes) * kUnitBytes;
+  // Beyond the memory, leaves are read all the time. If inner pages fill most of the cache, the
+  // engine searches long for each leaf that it can evict.
+  return std::min(engine_bytes_max(options), file_bytes > options.cache_bytes ? 2 * bytes : bytes);
 }
 
 StoreOptions for_engine(StoreOptions options) {
