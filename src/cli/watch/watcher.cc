@@ -11,7 +11,11 @@ namespace kvorum::cli {
 Status Watcher::take(Feed& feed, const client::Event& event) {
   using enum client::Change::Kind;
   // As a failure, this is followed by a pause. Otherwise we could read in a tight loop.
-  if (!feed.subscribed()) return fail("the history is too short: reading the keys again");
+  if (!feed.subscribed()) {
+    return fail(
+        "the history is too short: reading the keys again. See watch.history.max_bytes; a cache "
+        "has no history");
+  }
   if (event.kind == client::Event::Kind::kSync) return ok();
   const client::Change::Kind kind = client::change_of_event(event).kind;
   return kind == kExpire || kind == kPersist ? ok() : feed.unsubscribe();
