@@ -21,7 +21,8 @@ INSTANTIATE_TEST_SUITE_P(Loops, Diagnosis, ::testing::ValuesIn(loop_counts()));
 TEST_P(Diagnosis, ConfigGetsAndSetsSeveralAtOnce) {
   EXPECT_EQ(client_.text("CONFIG", "SET", "slowlog-max-len", "7", "maxclients", "500"), "OK");
   EXPECT_EQ(client_.text("CONFIG", "GET", "slowlog-max-len"), "[\"slowlog-max-len\", \"7\"]");
-  EXPECT_EQ(client_.run("CONFIG", "GET", "slowlog-*", "maxclients").elements.size(), 6u);
+  // Two of the four options of the slow log have no effect.
+  EXPECT_EQ(client_.run("CONFIG", "GET", "slowlog-*", "maxclients").elements.size(), 10u);
   EXPECT_EQ(client_.text("CONFIG", "GET", "nothing"), "[]");
   EXPECT_EQ(client_.text("CONFIG", "SET", "a", "b", "c"), "(error) ERR syntax error");
   EXPECT_TRUE(client_.run("CONFIG", "SET", "maxclients", "10", "nothing", "1").is_error());
