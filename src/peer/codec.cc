@@ -342,14 +342,14 @@ raft::Message read_append_reply(WordReader& in) {
   reply.accepted = in.flag();
   reply.round = in.number();
   reply.match = in.id<raft::Index>();
-  const uint64_t rejected_or_promise = in.number();
   if (reply.accepted) {
-    reply.defends_ms = rejected_or_promise;
+    reply.defends_ms = in.number();
+    reply.conflict.term = in.id<raft::Term>();
+    reply.patient = in.flag();
   } else {
-    reply.rejected = raft::Index(rejected_or_promise);
+    reply.rejected = in.id<raft::Index>();
+    reply.conflict = in.entry_id();
   }
-  reply.conflict = in.entry_id();
-  if (reply.accepted) reply.patient = std::exchange(reply.conflict.index, {}) != raft::Index();
   return reply;
 }
 
@@ -427,7 +427,9 @@ Message read_publish(WordReader& in) {
 
 Message read_loops(WordReader& in) {
   LoopMessage message;
-  message.kind = static_cast<uint8_t>(std::min<uint64_t>(in.number(), UINT8_MAX));
+  const uint64_t kind = in.number();
+  if (kind > UINT8_MAX) in.refuse();
+  message.kind = static_cast<uint8_t>(kind);
   message.bulk = in.flag();
   message.body = in.text();
   return message;

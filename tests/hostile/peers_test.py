@@ -150,7 +150,7 @@ class Peers(unittest.TestCase):
             yield ["append", *envelope, *last, last[1] + 1, 1, entry]
         yield ["append", sender, node.id, HUGE, *last, HUGE, HUGE]
         yield ["vote", sender, node.id, 2**62, 0, HUGE, HUGE, 1]
-        yield ["append-reply", *envelope, 1, HUGE, HUGE, HUGE, HUGE, HUGE]
+        yield ["append-reply", *envelope, 1, HUGE, HUGE, HUGE, HUGE, 1]
         yield ["read-index-reply", *envelope, 1, 1, HUGE]
         yield ["read-index-reply", *envelope, 1, 1, 1, HUGE]
         yield ["request", 0, "level?", 1, 99]
@@ -167,7 +167,7 @@ class Peers(unittest.TestCase):
         absent.kill()
         for node in cluster.up():
             with Peer(node.peer_port, "", "link", status["cluster"], absent.id, node.id) as peer:
-                peer.send("append-reply", absent.id, node.id, status["term"], 1, *[HUGE] * 5)
+                peer.send("append-reply", absent.id, node.id, status["term"], 1, *[HUGE] * 4, 1)
                 peer.send("rubbish")  # the node closes the link when it has read this far
                 while peer.socket.recv(65536):
                     pass

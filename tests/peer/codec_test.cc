@@ -201,6 +201,9 @@ TEST(Codec, RefusesWhatIsNoMessage) {
   EXPECT_EQ(error_of({"timeout-now", "1", "2"}), "a message `timeout-now` that is wrong at word 3");
   EXPECT_EQ(error_of({"vote-reply", "1", "2", "3", "1", "2"}),
             "a message `vote-reply` that is wrong at word 6");
+  EXPECT_EQ(error_of({"append-reply", "1", "2", "3", "1", "0", "0", "0", "0", "2"}),
+            "a message `append-reply` that is wrong at word 10");
+  EXPECT_EQ(error_of({"loops", "256", "0", ""}), "a message `loops` that is wrong at word 2");
   for (const char* number : {"", "-1", "+1", " 1", "1 ", "0x1", "01", "18446744073709551616"}) {
     EXPECT_NE(error_of({"refused", number, "1"}), "") << number;
   }
