@@ -124,7 +124,7 @@ void add_cache(Rows& rows) {
       {"cache.databases", "cache.databases", "", kAtRunTime, database_limits_value(),
        "Databases that have an eviction policy and a limit of their own. 1:allkeys-lru:512mb makes "
        "database 1 a cache, and 0:noeviction exempts database 0 from cache.policy. The list "
-       "applies to the whole cluster."});
+       "applies to the whole cluster. If it is empty, cache.policy applies to all databases."});
   rows.push_back({"cache.samples", "maxmemory-samples", "", kAtRunTime,
                   number(FIELD(cache.samples), 1, 64),
                   "Number of keys that the leader compares for each key that it evicts. More "

@@ -553,7 +553,7 @@ cache:
 
   # Databases that have an eviction policy and a limit of their own. 1:allkeys-lru:512mb makes
   # database 1 a cache, and 0:noeviction exempts database 0 from cache.policy. The list applies to
-  # the whole cluster.
+  # the whole cluster. If it is empty, cache.policy applies to all databases.
   # CONFIG SET cache.databases
   #databases: []
 
