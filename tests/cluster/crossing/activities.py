@@ -8,7 +8,7 @@ import shutil
 import time
 
 from activity import APPLIER, BASE, CHECKPOINT, COPY, ENGINE, EVERYTHING, FEED, SENDER, STORE
-from activity import Activity
+from activity import UNSAVED, Activity
 from checks import check_copy, keys_in, run_tool
 from evicting import Evict
 from machine import Machine, Point
@@ -153,7 +153,8 @@ class Checkpoint(Activity):
         Point("sync", KEYS_FILE, "snapshotter"),
         Point("rename", "*/data/store/WiredTiger.turtle", "snapshotter"),
     ]
-    needs = occupies = CHECKPOINT
+    needs = {UNSAVED, *CHECKPOINT}
+    occupies = CHECKPOINT
 
     def attempt(self):
         self.scene.try_write(self.scene.others[0], new_values("unsaved", 3))

@@ -10,6 +10,7 @@ CLIENTS = "client loop"
 SENDER = "sender of snapshots"
 FEED = "reader of the log"
 BASE = "checkpoint for another machine"
+UNSAVED = "changes since the last checkpoint"
 CHECKPOINT = {SNAPSHOTTER, STORE}
 EVERYTHING = {APPLIER, SNAPSHOTTER, STORE, COPY, ENGINE, CLIENTS, SENDER, FEED, BASE}
 

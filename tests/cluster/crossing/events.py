@@ -6,7 +6,7 @@ import socket
 import typing
 
 from activities import ACTIVITIES
-from activity import APPLIER, CHECKPOINT, CLIENTS, STORE, Activity
+from activity import APPLIER, CHECKPOINT, CLIENTS, STORE, UNSAVED, Activity
 from ledger import Write
 from machine import Point
 from prepared import data_of, new_values
@@ -37,6 +37,7 @@ def checkpoint_between(scene, activity):
         scene.occupied |= CHECKPOINT | ({APPLIER} if STORE in scene.occupied else set())
     elif APPLIER in scene.occupied:
         scene.insist(scene.subject, "SAVE")
+        scene.occupied.add(UNSAVED)  # until the release, a checkpoint has nothing to write
     else:
         scene.catch_up(scene.subject)
         scene.insist(scene.subject, "SAVE")
