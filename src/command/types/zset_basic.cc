@@ -26,6 +26,13 @@ bool take_zadd_option(std::string_view word, AddOptions& options) {
   return false;
 }
 
+// Returns the scores and members that follow the options.
+Args take_zadd_options(Args args, AddOptions& options) {
+  size_t first = 2;
+  while (first < args.size() && take_zadd_option(args[first], options)) ++first;
+  return args.subspan(first);
+}
+
 // Why the options of a call can't be combined; empty if they can.
 std::string_view zadd_conflict(const AddOptions& options, size_t elements) {
   if (options.only_new && options.only_old) {
@@ -44,9 +51,7 @@ std::string_view zadd_conflict(const AddOptions& options, size_t elements) {
 std::optional<ZAddCall> parse_zadd(Args args, bool increment, ReplyWriter& reply) {
   ZAddCall call;
   call.options.increment = increment;
-  size_t first = 2;
-  while (first < args.size() && take_zadd_option(args[first], call.options)) ++first;
-  const Args pairs = args.subspan(first);
+  const Args pairs = take_zadd_options(args, call.options);
   if (pairs.empty() || pairs.size() % 2 != 0) {
     reply.error(errors::kSyntax);
     return std::nullopt;
@@ -178,17 +183,17 @@ void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
   found.write_array();
 }
 
-// Members may be equal. Only the first few are compared, because this runs for every ZADD.
+// A call can name the same member twice, so we count distinct members. This runs for every ZADD,
+// so we look at only the first few.
 uint64_t pushed_by_zadd(Args args) {
   constexpr size_t kComparedMax = 16;
   AddOptions options;
-  size_t first = 2;
-  while (first < args.size() && take_zadd_option(args[first], options)) ++first;
+  const Args pairs = take_zadd_options(args, options);
   if (options.only_old) return 0;
   uint64_t distinct = 0;
-  for (size_t i = first + 1; i < std::min(args.size(), first + 2 * kComparedMax); i += 2) {
-    size_t same = first + 1;
-    while (args[same] != args[i]) same += 2;
+  for (size_t i = 1; i < std::min(pairs.size(), 2 * kComparedMax); i += 2) {
+    size_t same = 1;
+    while (pairs[same] != pairs[i]) same += 2;
     if (same == i) ++distinct;
   }
   return distinct;
