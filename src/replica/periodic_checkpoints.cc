@@ -33,20 +33,31 @@ bool PeriodicCheckpoints::due(const Config::Storage& options) const {
   }
   const std::chrono::nanoseconds applying(state_.apply_times.sum_ns() - saved_apply_ns_);
   return clock_.monotonic() - asked_at_ >= interval || applying >= kApplyTimeMax ||
-         state_.wal_appended_bytes.load() - asked_bytes_ >= log_bytes_max(options);
+         state_.wal_appended_bytes.load() - asked_bytes_ >= log_bytes_max(options) ||
+         is_due_after_burst(options);
+}
+
+bool PeriodicCheckpoints::rests(const Config::Storage& options) const {
+  const Monotonic interval = std::chrono::seconds(options.checkpoint_interval_s);
+  return clock_.monotonic() - busy_at_ >= interval / kRestsPerInterval;
 }
 
 // After a burst of writes, a checkpoint frees their log, redo files and memory. It may rewrite the
-// whole store, so the burst must be worth that.
+// whole store, so the burst must be worth that. A checkpoint within the burst does not count,
+// however late it comes, because it leaves the log's newest segment.
+bool PeriodicCheckpoints::is_due_after_burst(const Config::Storage& options) const {
+  const uint64_t worthwhile =
+      std::max(options.checkpoint_log_bytes / 16, state_.store_file_bytes.load() / 32);
+  return burst_began_bytes_ && rests(options) &&
+         state_.wal_appended_bytes.load() - *burst_began_bytes_ >=
+             std::min(worthwhile, log_bytes_max(options));
+}
+
 uint64_t PeriodicCheckpoints::log_bytes_max(const Config::Storage& options) const {
   uint64_t bytes = options.checkpoint_log_bytes;
   // A cache is written all the time, and its folder must stay in proportion to its limit.
   if (state_.has_cache.load()) {
     bytes = std::min(bytes, std::max(kLogBytesOfCacheMin, state_.store_file_bytes.load() / 6));
-  }
-  const Monotonic interval = std::chrono::seconds(options.checkpoint_interval_s);
-  if (busy_at_ > asked_at_ && clock_.monotonic() - busy_at_ >= interval / kRestsPerInterval) {
-    bytes = std::min(bytes, std::max(bytes / 16, state_.store_file_bytes.load() / 32));
   }
   return std::min(bytes, std::max(state_.disk_room_bytes.load() / 8, kLogBytesOnAnyDisk));
 }
@@ -62,8 +73,12 @@ void PeriodicCheckpoints::look(const Config::Storage& options, storage::Store& s
                                Snapshotter& snapshotter) {
   extend_redo(store);
   const uint64_t logged = state_.wal_appended_bytes.load();
-  if (logged - std::exchange(seen_bytes_, logged) > kRestingBytesMax) busy_at_ = clock_.monotonic();
+  if (logged - std::exchange(seen_bytes_, logged) > kRestingBytesMax) {
+    busy_at_ = clock_.monotonic();
+    if (!burst_began_bytes_) burst_began_bytes_ = asked_bytes_;
+  }
   if (!due(options)) return;
+  if (rests(options)) burst_began_bytes_.reset();
   asked_at_ = clock_.monotonic();
   asked_bytes_ = logged;
   saved_apply_ns_ = state_.apply_times.sum_ns();

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/clock.h"
 #include "base/result.h"
@@ -31,6 +32,8 @@ class PeriodicCheckpoints {
  private:
   void extend_redo(storage::Store& store);
   bool due(const Config::Storage& options) const;
+  bool rests(const Config::Storage& options) const;
+  bool is_due_after_burst(const Config::Storage& options) const;
   uint64_t log_bytes_max(const Config::Storage& options) const;
   // Called by the snapshotter.
   void ended(const Status& taken);
@@ -42,6 +45,8 @@ class PeriodicCheckpoints {
   uint64_t asked_bytes_ = 0;
   uint64_t seen_bytes_ = 0;  // at the last look
   Monotonic busy_at_{0};
+  // At the last checkpoint before a burst, until a checkpoint at rest has followed the burst.
+  std::optional<uint64_t> burst_began_bytes_;
   uint64_t saved_apply_ns_ = 0;  // the applier's time that a start need not spend again
 };
 

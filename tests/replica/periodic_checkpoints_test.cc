@@ -11,7 +11,7 @@ namespace {
 
 class CheckpointAtRest : public ::testing::Test {
  protected:
-  // The snapshotter never runs, so only its first request can be seen.
+  // The snapshotter never runs, so its requests are only seen as calls to wake it.
   class RequestWaker final : public Waker {
    public:
     void wake() override { was_woken = true; }
@@ -45,6 +45,13 @@ class CheckpointAtRest : public ::testing::Test {
 
 TEST_F(CheckpointAtRest, FollowsABurst) {
   EXPECT_FALSE(log_for(5, 2 << 20));
+  EXPECT_FALSE(log_for(2, 0));
+  EXPECT_TRUE(log_for(2, 0));
+}
+
+TEST_F(CheckpointAtRest, FollowsABurstWhoseLastWritesBroughtACheckpoint) {
+  EXPECT_TRUE(log_for(2, 8 << 20));
+  waker_.was_woken = false;
   EXPECT_FALSE(log_for(2, 0));
   EXPECT_TRUE(log_for(2, 0));
 }
