@@ -5,3 +5,6 @@ kvorum_module(kvorum_checks COLD
   SOURCES ${sources}
   DEPENDS kvorum_base kvorum_config kvorum_resp kvorum_net kvorum_client PkgConfig::LIBCURL
 )
+
+find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
+target_include_directories(kvorum_checks SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})

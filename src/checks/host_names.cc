@@ -37,6 +37,8 @@ HostNames::HostNames(net::EventLoop& loop)
 }
 
 void HostNames::find(const std::string& host, uint64_t waiter, Done done) {
+  // As in Go, which prints this host for a listener on all addresses of both families.
+  if (host == "::") return done({{"[::1]", "127.0.0.1"}});
   const net::Address address{host, 0, {}};
   if (const auto numeric = net::resolve(address, true)) return done(answer_of(*numeric));
   const bool is_running = lookups_.contains(host);

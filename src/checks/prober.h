@@ -1,4 +1,4 @@
-// Prober: runs single HTTP and TCP probes with libcurl on an event loop. The checker's thread.
+// Prober: runs single probes on an event loop, all but scripts with libcurl. The checker's thread.
 // Invariant: a probe has at most one socket, and only to an address that the settings allow.
 #pragma once
 
@@ -9,6 +9,7 @@
 #include <unordered_map>
 
 #include "checks/host_names.h"
+#include "checks/scripts.h"
 #include "checks/settings.h"
 #include "checks/target.h"
 #include "net/socket_watch.h"
@@ -17,14 +18,10 @@ namespace kvorum::checks {
 
 class Prober {
  public:
-  // Without `health`, the trouble was this node's own. It must not call the Prober.
-  using Done =
-      std::function<void(uint64_t id, std::optional<client::Health> health, std::string output)>;
-
   // Before the first Prober is created.
   static Status prepare_library();
 
-  Prober(net::EventLoop& loop, const Settings& settings, HostNames& names, Done done);
+  Prober(net::EventLoop& loop, const Settings& settings, HostNames& names, ProbeDone done);
   ~Prober();
 
   // `target` must stay until the probe is done, which may be at once, or cancelled.
@@ -46,7 +43,8 @@ class Prober {
   net::EventLoop& loop_;
   const Settings& settings_;
   HostNames& names_;
-  const Done done_;
+  const ProbeDone done_;
+  Scripts scripts_;
   // In this order, because libcurl calls back while its handles are destroyed.
   net::Timer timer_;
   std::unordered_map<int, Watch> watches_;

@@ -22,8 +22,16 @@ constexpr Monotonic kTroubleDelay = std::chrono::seconds(1);
 Schedule::Schedule(net::EventLoop& loop, const Settings& settings, HostNames& names, Warn warn)
     : running_max_(std::max<size_t>(settings.probes_max / 2, 1)),
       warn_(std::move(warn)),
+      counters_(settings.counters),
       now_(clock_.monotonic()),
       prober_(loop, settings, names, std::bind_front(&Schedule::on_done, this)) {}
+
+Schedule::~Schedule() {
+  if (counters_ == nullptr) return;
+  counters_->scheduled = 0;
+  counters_->running = 0;
+  counters_->delay_ms = 0;
+}
 
 uint64_t Schedule::add(const client::Check& check, const client::Endpoint& endpoint, bool at_once) {
   const uint64_t id = ++last_id_;
@@ -75,6 +83,25 @@ void Schedule::tick() {
     }
     if (started == before) break;
   }
+  publish_gauges();
+}
+
+void Schedule::publish_gauges() {
+  if (counters_ == nullptr) return;
+  Monotonic earliest = now_;
+  for (const Queue& queue : waiting_) {
+    if (!queue.empty()) earliest = std::min(earliest, queue.begin()->first);
+  }
+  counters_->scheduled = jobs_.size();
+  counters_->running = running_quick_.size() + running_slow_.size();
+  counters_->delay_ms = static_cast<uint64_t>((now_ - earliest) / std::chrono::milliseconds(1));
+}
+
+void Schedule::count(std::optional<client::Health> health, Monotonic took) {
+  if (counters_ == nullptr) return;
+  const std::array by_health{&counters_->passing, &counters_->warning, &counters_->critical};
+  ++(health ? *by_health[static_cast<size_t>(*health)] : counters_->without_result);
+  counters_->duration_us += static_cast<uint64_t>(took / std::chrono::microseconds(1));
 }
 
 bool Schedule::is_due(Lane lane) const {
@@ -115,12 +142,15 @@ void Schedule::on_done(uint64_t id, std::optional<client::Health> health, std::s
   const Monotonic took = observe_time() - job.time;
   const Monotonic stalled = stalled_ - job.stalled_before;
   if (!health) {
+    count(std::nullopt, took);
     warn_(fmt::format("some cannot run, and keep their state: {}", output));
     return move(id, job, &waiting_[job.lane], now_ + std::min(job.interval, kTroubleDelay));
   }
   const Monotonic timeout = job.target ? job.target->timeout : kSlowProbe;
   const bool failed = *health == client::Health::kCritical;
-  if (failed && stalled > timeout / 4) return move(id, job, &waiting_[job.lane], now_);
+  const bool is_void = failed && stalled > timeout / 4;
+  count(is_void ? std::nullopt : health, took);
+  if (is_void) return move(id, job, &waiting_[job.lane], now_);
   const bool hung = failed && took > timeout / 2;
   job.lane = hung || took - stalled >= kSlowProbe ? kSlow : kQuick;
   move(id, job, nullptr, now_);

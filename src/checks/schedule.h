@@ -1,4 +1,4 @@
-// Schedule: decides when each HTTP and TCP check runs, and collects the results. The checker's
+// Schedule: decides when the probe of each check runs, and collects the results. The checker's
 // thread. A job waits, runs, or has a result that is not settled yet, so no queue outgrows the
 // jobs. Invariant: probes that hang hold at most half of the sockets for long.
 #pragma once
@@ -24,6 +24,7 @@ class Schedule final : public Probes {
   using Warn = std::function<void(std::string_view)>;
 
   Schedule(net::EventLoop& loop, const Settings& settings, HostNames& names, Warn warn);
+  ~Schedule() override;
 
   uint64_t add(const client::Check& check, const client::Endpoint& endpoint, bool at_once) override;
   void remove(uint64_t id) override;
@@ -58,10 +59,13 @@ class Schedule final : public Probes {
   bool is_due(Lane lane) const;
   bool start_next(Lane lane);
   void demote_slow_probes();
+  void publish_gauges();
+  void count(std::optional<client::Health> health, Monotonic took);
   void on_done(uint64_t id, std::optional<client::Health> health, std::string output);
 
   const size_t running_max_;  // for each of the two queues
   const Warn warn_;
+  Counters* const counters_;
   SystemClock clock_;
   Monotonic now_;
   Monotonic stalled_{0};  // in all

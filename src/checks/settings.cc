@@ -52,6 +52,16 @@ Result<Settings> Settings::from(const Config::Services& options) {
   return Prober::prepare_library().map([&] { return std::move(settings); });
 }
 
+Result<Settings> Settings::unrestricted(std::string ca_file) {
+  Settings settings;
+  settings.networks = {*net::IpNetwork::parse("0.0.0.0/0"), *net::IpNetwork::parse("::/0")};
+  if (!ca_file.empty() && !has_certificates(ca_file)) {
+    return fail("cannot load '{}'; name a readable file of PEM certificates", ca_file);
+  }
+  settings.ca_file = std::move(ca_file);
+  return Prober::prepare_library().map([&] { return std::move(settings); });
+}
+
 bool Settings::allows(const net::SocketAddress& address) const {
   const net::SocketAddress destination = destination_of(address);
   return std::ranges::any_of(

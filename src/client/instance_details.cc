@@ -35,9 +35,9 @@ class Members {
     problem_ = fmt::format(R"(has "{}" that is ignored; write {})", name, expected);
   }
 
-  bool is_true(const char* name) const {
+  bool is_true(const char* name, bool otherwise = false) const {
     const Json* value = find(name);
-    return value != nullptr && value->is_boolean() && value->get<bool>();
+    return value != nullptr && value->is_boolean() ? value->get<bool>() : otherwise;
   }
 
   std::string text(const char* name) const {
@@ -100,7 +100,7 @@ class Members {
   std::string& problem_;
 };
 
-std::optional<Check> check_of_kind(const Members& members) {
+std::optional<Check> check_of_kind(const Members& members, bool from_consul) {
   if (std::string url = members.text("http"); !url.empty()) {
     return Check{.kind = Check::Kind::kHttp, .target = std::move(url)};
   }
@@ -112,11 +112,18 @@ std::optional<Check> check_of_kind(const Members& members) {
     return Check{.kind = Check::Kind::kTtl, .ttl_ms = *ttl_ms};
   }
   if (members.is_true("external")) return Check{};
-  members.ignore("checks", R"("http", "tcp", "ttl_ms" or "external" in each)");
+  if (members.is_true("grpc")) return Check{.kind = Check::Kind::kGrpc};
+  if (std::string address = members.text("grpc"); !address.empty()) {
+    return Check{.kind = Check::Kind::kGrpc, .target = std::move(address)};
+  }
+  if (std::string name = from_consul ? members.text("script") : ""; !name.empty()) {
+    return Check{.kind = Check::Kind::kScript, .target = std::move(name)};
+  }
+  members.ignore("checks", R"("http", "tcp", "grpc", "ttl_ms" or "external" in each)");
   return std::nullopt;
 }
 
-void read_check_settings(const Members& members, Check& check) {
+void read_check_settings(const Members& members, bool from_consul, Check& check) {
   const auto milliseconds = [&](const char* name, uint64_t otherwise) {
     return members.number<uint64_t>(name, 1, kCheckMsMax).value_or(otherwise);
   };
@@ -128,6 +135,9 @@ void read_check_settings(const Members& members, Check& check) {
   check.body = members.text("body");
   check.tls_server_name = members.text("tls_server_name");
   check.tls_skip_verify = members.is_true("tls_skip_verify");
+  check.uses_tls = members.is_true("use_tls");
+  check.follows_redirects = members.is_true("follow_redirects", from_consul);
+  check.keeps_path = from_consul;
   if (const std::string initial = members.text("initial"); !initial.empty()) {
     const std::optional<Health> health = parse_health(initial);
     if (!health) members.ignore("initial", "passing, warning or critical");
@@ -144,7 +154,7 @@ void read_check_settings(const Members& members, Check& check) {
   }
 }
 
-std::vector<Check> checks_in(const Members& instance, std::string& problem) {
+std::vector<Check> checks_in(const Members& instance, bool from_consul, std::string& problem) {
   std::vector<Check> checks;
   const nlohmann::json* list = instance.find("checks");
   if (list == nullptr) return checks;
@@ -154,9 +164,9 @@ std::vector<Check> checks_in(const Members& instance, std::string& problem) {
       continue;
     }
     const Members members(object, problem);
-    std::optional<Check> check = check_of_kind(members);
+    std::optional<Check> check = check_of_kind(members, from_consul);
     if (!check) continue;
-    read_check_settings(members, *check);
+    read_check_settings(members, from_consul, *check);
     if (check->id.empty()) check->id = std::to_string(checks.size() + 1);
     if (std::ranges::find(checks, check->id, &Check::id) == checks.end()) {
       checks.push_back(std::move(*check));
@@ -194,9 +204,9 @@ InstanceDetails InstanceDetails::of(std::string_view value) {
   details.weight = members.number<uint16_t>("weight", 0).value_or(details.weight);
   details.warning_weight = members.number<uint16_t>("warning_weight", 0);
   details.ttl_s = members.number<uint32_t>("ttl", 0, std::numeric_limits<int32_t>::max());
-  details.checks = checks_in(members, details.problem);
   const auto consul = object.find("consul");
   details.from_consul = consul != object.end() && consul->is_object();
+  details.checks = checks_in(members, details.from_consul, details.problem);
   return details;
 }
 

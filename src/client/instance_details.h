@@ -26,9 +26,11 @@ struct Check {
     kTcp,
     kTtl,       // the instance reports its state, which expires
     kExternal,  // another program reports its state
+    kGrpc,
+    kScript,  // only in records of Consul's API, and only an agent runs it
   };
 
-  bool is_probe() const { return kind == Kind::kHttp || kind == Kind::kTcp; }
+  bool is_probe() const { return kind != Kind::kTtl && kind != Kind::kExternal; }
   bool operator==(const Check&) const = default;
 
   Kind kind = Kind::kExternal;
@@ -36,12 +38,16 @@ struct Check {
   std::string name{};
   std::string notes{};
   // A URL, or a path on the instance's endpoint. For TCP host:port, or empty for the endpoint.
+  // For gRPC the same, optionally followed by /service. For a script, its name.
   std::string target{};
   std::string method{};  // empty: GET
   TextPairs headers{};
   std::string body{};
   std::string tls_server_name{};
   bool tls_skip_verify = false;
+  bool uses_tls = false;  // for TCP and gRPC
+  bool follows_redirects = false;
+  bool keeps_path = false;            // with its . and .., as Consul does
   Health initial = Health::kPassing;  // while it has no state; a TTL check is critical then
   // How many results in a row change the state.
   uint32_t passes = 1;

@@ -1,5 +1,6 @@
 """Listeners on loopback for health checks to aim at, and a view of the registry."""
 
+import concurrent.futures
 import contextlib
 import http.server
 import json
@@ -30,7 +31,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             reply = b"HTTP/1.1 %d X\r\nContent-Length: 6\r\n\r\nsecret" % reply
         self.wfile.write(reply)
 
-    do_HEAD = do_POST = do_GET
+    do_HEAD = do_POST = do_PUT = do_GET
 
     def log_message(self, *_):
         pass
@@ -71,6 +72,42 @@ class Target(socketserver.ThreadingTCPServer):
         kind = {} if check.keys() & {"tcp", "ttl_ms", "external"} else {"http": "/"}
         checks = [{"interval_ms": 100, "timeout_ms": 30_000, **kind, **check}]
         return json.dumps({"host": self.host, "port": self.port, "checks": checks})
+
+
+def redirect(status, location):
+    return f"HTTP/1.0 {status} X\r\nLocation: {location}\r\n\r\n".encode()
+
+
+@contextlib.contextmanager
+def grpc_server(statuses, key_and_chain=None):
+    """Gives the address of a real gRPC server. `statuses` has the health status of each service's
+    name, or a function that returns it. With None, the server has no health service."""
+    try:
+        import grpc
+    except ImportError:
+        harness.skip("python3-grpcio is not installed")
+
+    def check(request, context):
+        name = request[2 if len(request) < 130 else 3 :].decode()
+        if name not in statuses:
+            context.abort(grpc.StatusCode.NOT_FOUND, "secret")
+        status = statuses[name]() if callable(statuses[name]) else statuses[name]
+        return bytes([8, status]) if status else b""
+
+    server = grpc.server(concurrent.futures.ThreadPoolExecutor(4))
+    if statuses is not None:
+        methods = {"Check": grpc.unary_unary_rpc_method_handler(check)}
+        service = grpc.method_handlers_generic_handler("grpc.health.v1.Health", methods)
+        server.add_generic_rpc_handlers([service])
+    if key_and_chain:
+        port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([key_and_chain]))
+    else:
+        port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    try:
+        yield f"127.0.0.1:{port}"
+    finally:
+        server.stop(0).wait()
 
 
 @contextlib.contextmanager

@@ -23,7 +23,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(leaves.insert(leaf).second && leaf.at(0) != '_' && leaf.find('/') == std::string::npos);
     if (!check.is_probe()) continue;
     const auto target = kvorum::checks::Target::of(check, endpoint);
-    if (!target) continue;
+    if (!target || check.kind == client::Check::Kind::kScript) continue;
     CHECK(target->url.starts_with("http://") || target->url.starts_with("https://"));
     std::string head = target->method + target->url;
     for (const std::string& header : target->headers) head += header;

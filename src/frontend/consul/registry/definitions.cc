@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/check_address.h"
 #include "client/instance.h"
 #include "frontend/consul/registry/record.h"
 #include "frontend/http/request_text.h"
@@ -18,10 +19,10 @@ constexpr uint64_t kUint16Max = 65'535;
 constexpr uint64_t kIntervalMsMin = 1000;
 constexpr uint64_t kDeregisterMsMin = 60'000;
 constexpr uint64_t kTimeoutMsDefault = 10'000;
+constexpr uint64_t kScriptTimeoutMsDefault = 30'000;
 
 constexpr std::string_view kUnsupportedChecks[] = {
-    "Args", "ScriptArgs", "Script",    "DockerContainerID", "GRPC",     "H2PING",
-    "UDP",  "OSService",  "AliasNode", "AliasService",      "TCPUseTLS"};
+    "Script", "DockerContainerID", "H2PING", "UDP", "OSService", "AliasNode", "AliasService"};
 
 // Clients send the fields that they do not use as empty values.
 bool is_given(const Json* value) {
@@ -44,6 +45,16 @@ Json headers_in(const Fields& fields) {
     if (!headers->is_object() || !are_texts) fields.reject("Header", "an object of string lists");
   }
   return *headers;
+}
+
+bool has_target(const Fields& fields) {
+  return !fields.text("HTTP").empty() || !fields.text("TCP").empty() ||
+         !fields.text("GRPC").empty();
+}
+
+std::vector<std::string> script_in(const Fields& fields) {
+  std::vector<std::string> words = fields.texts("Args");
+  return words.empty() ? fields.texts("ScriptArgs") : words;
 }
 
 // 0 if it is missing.
@@ -210,21 +221,10 @@ CheckDefinition Definitions::any_check(const Fields& fields, const std::string& 
 }
 
 std::string Definitions::target_of(std::string target) const {
-  const auto endpoint = client::parse_endpoint(target);
-  if (localhost_.empty() || !endpoint) return target;
-  const std::string& host = endpoint->host;
-  const bool is_ipv4 = endpoint->kind == client::Endpoint::Kind::kIpv4;
-  const bool is_local = is_ipv4 ? host.starts_with("127.") || host == "0.0.0.0"
-                                : host == "::1" || http::lower_case(host) == "localhost";
-  const auto in_url = [](std::string_view name) {
-    return name.find(':') == std::string_view::npos ? std::string(name) : fmt::format("[{}]", name);
-  };
-  const size_t path = target.find_first_of("/?#", endpoint->scheme.size() + 3);
-  const size_t at = target.rfind(in_url(host), path);
-  if (is_local && at != std::string::npos) {
-    target.replace(at, in_url(host).size(), in_url(localhost_));
-  }
-  return target;
+  client::CheckAddress address = client::CheckAddress::of(target);
+  if (localhost_.empty() || !address.is_local()) return target;
+  address.host = localhost_;
+  return address.text();
 }
 
 void Definitions::read_http(const Fields& fields, Json::object_t& stored) {
@@ -236,32 +236,63 @@ void Definitions::read_http(const Fields& fields, Json::object_t& stored) {
   stored["http"] = target_of(url);
   put_if_given(stored, "method", fields.text("Method"));
   put_if_given(stored, "body", fields.text("Body"));
-  put_if_given(stored, "tls_server_name", fields.text("TLSServerName"));
-  put_if_given(stored, "tls_skip_verify", fields.flag("TLSSkipVerify"));
   put_if_given(stored, "headers", headers_in(fields));
+  if (fields.flag("DisableRedirects")) stored["follow_redirects"] = false;
+}
+
+// As in Consul, the first of several targets counts.
+void Definitions::read_target(const Fields& fields, Json::object_t& stored) {
+  const auto is_valid = [](std::string_view address) {
+    return client::CheckAddress::of(address).is_host_and_port();
+  };
+  if (!fields.text("HTTP").empty()) {
+    read_http(fields, stored);
+  } else if (std::string address = fields.text("TCP"); !address.empty()) {
+    if (address.rfind(':') == 0) address.insert(0, "localhost");
+    if (!is_valid(address)) reject("Invalid check: TCP must be host:port");
+    stored["tcp"] = target_of(address);
+    put_if_given(stored, "use_tls", fields.flag("TCPUseTLS"));
+  } else {
+    address = fields.text("GRPC");
+    if (!is_valid(std::string_view(address).substr(0, address.find('/')))) {
+      reject("Invalid check: GRPC must be host:port or host:port/service");
+    }
+    stored["grpc"] = target_of(address);
+    put_if_given(stored, "use_tls", fields.flag("GRPCUseTLS"));
+  }
+  if (stored.contains("http") || stored.contains("use_tls")) {
+    put_if_given(stored, "tls_server_name", fields.text("TLSServerName"));
+    put_if_given(stored, "tls_skip_verify", fields.flag("TLSSkipVerify"));
+  }
+}
+
+void Definitions::read_script(const Fields& fields, Json::object_t& stored) {
+  std::vector<std::string> words = script_in(fields);
+  const auto has_null = [](const std::string& word) { return word.find('\0') != word.npos; };
+  if (words[0].empty() || std::ranges::any_of(words, has_null)) {
+    reject("Invalid check: Args must be a program and its arguments");
+  }
+  if (error_.empty()) stored["script"] = name_script(std::move(words));
 }
 
 void Definitions::read_probe(const Fields& fields, CheckDefinition& check) {
   Json::object_t& stored = check.stored;
-  if (std::string address = fields.text("TCP"); address.empty()) {
-    read_http(fields, stored);
-  } else {
-    if (address.starts_with(':')) address = fmt::format("localhost{}", address);
-    const auto endpoint = client::parse_endpoint(address);
-    if (!endpoint || endpoint->port == 0) reject("Invalid check: TCP must be host:port");
-    stored["tcp"] = target_of(address);
-  }
+  const bool is_script = !has_target(fields);
+  is_script ? read_script(fields, stored) : read_target(fields, stored);
   const uint64_t interval_ms = milliseconds_in(fields, "Interval");
-  if (interval_ms == 0) reject("Invalid check: Interval must be > 0 for HTTP or TCP checks");
+  if (interval_ms == 0) {
+    reject("Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks");
+  }
   const uint64_t timeout_ms = milliseconds_in(fields, "Timeout");
   stored["interval_ms"] = std::max(interval_ms, kIntervalMsMin);
-  stored["timeout_ms"] = timeout_ms > 0 ? timeout_ms : kTimeoutMsDefault;
+  const uint64_t default_ms = is_script ? kScriptTimeoutMsDefault : kTimeoutMsDefault;
+  stored["timeout_ms"] = timeout_ms > 0 ? timeout_ms : default_ms;
   stored["initial"] = check.state;
   const auto count = [&](const char* name) { return fields.number(name, kUint16Max).value_or(0); };
   put_if_given(stored, "passes", count("SuccessBeforePassing"));
   put_if_given(stored, "failures", count("FailuresBeforeCritical"));
   put_if_given(stored, "failures_to_warn", count("FailuresBeforeWarning"));
-  if (!allows_probes_) {
+  if (!allows_probes_ && !is_script) {
     reject("HTTP and TCP checks are off; list their networks in services.check_networks");
   }
 }
@@ -269,12 +300,17 @@ void Definitions::read_probe(const Fields& fields, CheckDefinition& check) {
 void Definitions::read_kind(const Fields& fields, CheckDefinition& check) {
   for (const std::string_view name : kUnsupportedChecks) {
     if (!is_given(fields.find(name))) continue;
-    reject(fmt::format("kvorum does not support checks with {}; use HTTP, TCP or TTL", name));
+    reject(fmt::format("kvorum does not support checks with {}; use HTTP, TCP, GRPC or TTL", name));
+  }
+  const bool has_script = !script_in(fields).empty();
+  if (has_script && !name_script) {
+    reject(
+        "kvorum does not support checks with Args here; define a script check in the configuration "
+        "files of `kvorum agent`, and set enable_local_script_checks there");
   }
   const uint64_t ttl_ms = milliseconds_in(fields, "TTL");
-  const bool kinds[] = {ttl_ms > 0, !fields.text("HTTP").empty(), !fields.text("TCP").empty()};
-  if (std::ranges::count(kinds, true) != 1) {
-    reject("Invalid check: it needs exactly one of HTTP, TCP and TTL");
+  if ((ttl_ms > 0) == (has_script || has_target(fields))) {
+    reject("Invalid check: it needs exactly one of HTTP, TCP, GRPC and TTL");
   } else if (ttl_ms > 0) {
     check.stored["ttl_ms"] = ttl_ms;
   } else {
@@ -295,8 +331,9 @@ std::vector<CheckDefinition> Definitions::checks_of(const ServiceDefinition& ser
     std::string id = fmt::format("service:{}", service.id);
     if (objects.size() > 1) id += fmt::format(":{}", checks.size() + 1);
     const std::string name = fmt::format("Service '{}' check", service.name);
-    checks.push_back(
-        any_check(fields, name_in(fields, "CheckID", id), name_in(fields, "Name", name)));
+    // Consul's files call it `id`.
+    id = name_in(fields, "CheckID", name_in(fields, "ID", id));
+    checks.push_back(any_check(fields, id, name_in(fields, "Name", name)));
     checks.back().service_id = service.id;
     read_kind(fields, checks.back());
   }

@@ -2,6 +2,7 @@
 // (docs/reference/consul.md). No I/O; any thread.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,6 +48,10 @@ class Definitions {
   // Reads a field that becomes part of a key.
   std::string name_in(const Fields& fields, std::string_view field, std::string otherwise = {});
 
+  // Gives the name under which the script of a check is stored. Without it, scripts are refused.
+  // Never set it for a request.
+  std::function<std::string(std::vector<std::string> argv)> name_script;
+
  private:
   void reject(std::string_view why);
   ServiceDefinition service(const Fields& fields, std::string_view name_field);
@@ -58,6 +63,8 @@ class Definitions {
   void read_kind(const Fields& fields, CheckDefinition& check);
   void read_probe(const Fields& fields, CheckDefinition& check);
   void read_http(const Fields& fields, Json::object_t& stored);
+  void read_target(const Fields& fields, Json::object_t& stored);
+  void read_script(const Fields& fields, Json::object_t& stored);
   std::string target_of(std::string target) const;
 
   std::string& error_;

@@ -60,7 +60,7 @@ bool read_instance(const Config& config, const Record::Source& source, Record& r
 }
 
 void read_details(Record& record) {
-  constexpr std::string_view kTypes[] = {"http", "tcp", "ttl", ""};
+  constexpr std::string_view kTypes[] = {"http", "tcp", "ttl", "", "grpc", "script"};
   const auto details = client::InstanceDetails::of(record.value);
   record.tags.reserve(details.tags.size());
   for (const std::string& tag : details.tags) record.tags.push_back(record.keep(tag));
