@@ -69,6 +69,8 @@ class ReplyParser {
   Result<std::optional<Value>> next();
   // Bytes that do not belong to a complete value yet.
   size_t buffered() const { return buffer_.size() - position_; }
+  // The number of values so far in the reply that is not complete yet.
+  size_t values() const { return values_; }
 
  private:
   enum class Step : uint8_t { kIncomplete, kDone, kError };

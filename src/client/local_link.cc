@@ -52,6 +52,10 @@ void LocalLink::send(std::span<const Request> requests) {
   owner_.connect_link(net::Fd(ends[1]));
 }
 
+void LocalLink::claim_replies_in(net::MemoryHolders& port) {
+  if (!claim_) claim_.emplace(port, net::MemoryClaim::Share::kAll);
+}
+
 void LocalLink::set_paused(bool paused) {
   if (is_open()) paused ? connection_->pause_reading() : connection_->resume_reading();
 }
@@ -62,6 +66,8 @@ void LocalLink::close() {
   awaited_.clear();
   on_message_ = nullptr;
   parser_.reset();
+  partial_bytes_ = 0;
+  if (claim_) claim_->release();
   if (!is_open()) return;
   connection_->set_handler(abandoned);
   std::exchange(connection_, nullptr)->close_now();
@@ -70,7 +76,8 @@ void LocalLink::close() {
 size_t LocalLink::held_bytes() const {
   if (!is_open() || !parser_) return 0;
   const size_t replies = awaits_reply() ? reply_bytes_ : 0;
-  return connection_->held_bytes() + std::max(replies, parser_->buffered());
+  return connection_->held_bytes() + std::max(replies, parser_->buffered()) +
+         parser_->values() * sizeof(resp::Value);
 }
 
 size_t LocalLink::on_input(net::Connection& connection, std::string_view input) {
@@ -78,6 +85,7 @@ size_t LocalLink::on_input(net::Connection& connection, std::string_view input) 
   if (reply_bytes_ > reply_bytes_max_) {
     lose(ErrorKind::kReplyTooLong, "the replies are too long");
   } else {
+    partial_bytes_ += input.size();
     parser_->feed(input);
     deliver_values(connection);
   }
@@ -89,12 +97,18 @@ void LocalLink::deliver_values(const net::Connection& connection) {
   while (true) {
     const Result<std::optional<resp::Value>> next = parser_->next();
     if (!next) return lose(ErrorKind::kReplyTooComplex, "a key has too many elements");
-    if (!*next) return;
+    if (!*next) return claim_partial_reply();
+    partial_bytes_ = parser_->buffered();
     deliver(connection, **next);
     if (connection_ != &connection) return;
     // A parser keeps the memory of its largest reply.
     if (!awaits_reply() && parser_->buffered() == 0) parser_.emplace(limits_);
   }
+}
+
+void LocalLink::claim_partial_reply() {
+  if (!claim_ || claim_->resize(partial_bytes_ + parser_->values() * sizeof(resp::Value))) return;
+  lose(ErrorKind::kReplyTooLong, "the reply does not fit into the memory for clients");
 }
 
 // A callback is moved out while it runs, because it may close the link or replace itself.

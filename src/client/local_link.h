@@ -11,6 +11,7 @@
 #include "client/error.h"
 #include "client/fetch.h"
 #include "net/connection.h"
+#include "net/memory_holders.h"
 
 namespace kvorum::client {
 
@@ -40,6 +41,9 @@ class LocalLink final : private net::ConnectionHandler {
   void call(std::span<const Request> requests, OnValue on_reply, size_t reply_bytes_max = SIZE_MAX);
   // Calls `on_message` for each value that is not the reply to a call, until the link is closed.
   void subscribe(const Request& request, OnValue on_message);
+  // From now on, a reply claims its memory there while it arrives. If that is refused, the link is
+  // lost.
+  void claim_replies_in(net::MemoryHolders& port);
   void set_paused(bool paused);
   // No callback follows.
   void close();
@@ -62,6 +66,7 @@ class LocalLink final : private net::ConnectionHandler {
   void send(std::span<const Request> requests);
   void deliver_values(const net::Connection& connection);
   void deliver(const net::Connection& connection, const resp::Value& value);
+  void claim_partial_reply();
   void lose(ErrorKind kind, const char* message, Written written = Written::kMaybe);
 
   net::EventLoop& loop_;
@@ -71,6 +76,8 @@ class LocalLink final : private net::ConnectionHandler {
   std::optional<resp::ReplyParser> parser_;
   std::deque<Awaited> awaited_;
   OnValue on_message_;
+  std::optional<net::MemoryClaim> claim_;
+  size_t partial_bytes_ = 0;  // of the value that is arriving
   size_t reply_bytes_ = 0;
   size_t reply_bytes_max_ = SIZE_MAX;
 };

@@ -43,6 +43,7 @@ class LoginLink final : private LocalLink::Owner {
   // Later calls may overtake a script that the cluster does not have yet.
   void eval(const Script& script, const Request& keys, const Request& arguments, Done done);
 
+  void claim_replies_in(net::MemoryHolders& port) { link_.claim_replies_in(port); }
   bool is_busy() const { return !calls_.empty(); }
   void close_if_idle_since(Monotonic time);
 

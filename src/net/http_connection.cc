@@ -7,6 +7,7 @@
 #include <ctime>
 #include <utility>
 
+#include "base/check.h"
 #include "net/connection_set.h"
 #include "net/http_server.h"
 
@@ -24,6 +25,8 @@ constexpr std::chrono::seconds kHalfClosedTime{1};
 constexpr std::chrono::seconds kLingerTime{10};
 // A reply that is not sent within this time has a slow reader.
 constexpr std::chrono::seconds kPromptReadTime{1};
+// After so long without progress, a reply gives way to one that needs its memory.
+constexpr std::chrono::seconds kStalledReadTime{2};
 constexpr size_t kStreamUnsentBytesMax = 256 << 10;
 // The handler is asked before more of an incomplete request is read.
 constexpr size_t kUnaskedBytesMax = 16 << 10;
@@ -150,17 +153,34 @@ void HttpConnection::send_head(int status) {
                   http_reason(status), http_date(), std::exchange(headers_, {}));
 }
 
+bool HttpConnection::begin_reply(int status, size_t body_bytes) {
+  const bool has_length = status != 204 && status != 304;
+  if (has_length) add_header("Content-Length", std::to_string(body_bytes));
+  send_head(status);
+  return has_length && !parser_.framing().head_method;
+}
+
 void HttpConnection::reply(int status, std::string_view body) {
   if (!owes_reply()) return;
-  const bool has_length = status != 204 && status != 304;
-  if (has_length) add_header("Content-Length", std::to_string(body.size()));
-  send_head(status);
-  if (has_length && !parser_.framing().head_method) connection_->out().append(body);
+  if (begin_reply(status, body.size())) connection_->out().append(body);
   finish_reply();
+}
+
+// Many queries may be answered in one turn, so the budget hears of each reply at once.
+void HttpConnection::reply(int status, ReplyBody& body) {
+  CHECK(!body.is_refused());
+  if (!owes_reply()) return;
+  if (begin_reply(status, body.size())) body.send_to(*connection_);
+  finish_reply();
+  count_memory();
 }
 
 void HttpConnection::refuse(const HttpError& error) {
   phase_ = Phase::kServing;
+  if (const auto& describe = server_.options_.describe_error) {
+    add_header("Content-Type", "text/plain; charset=utf-8");
+    return reply(error.status, describe(error));
+  }
   add_header("Content-Type", "application/json");
   reply(error.status, fmt::format(R"({{"error":"ERR {}"}})", error.message));
 }
@@ -222,6 +242,10 @@ void HttpConnection::on_drained(Connection& connection) {
 
 // Limits
 
+MemoryHolders& HttpConnection::memory() const {
+  return server_;
+}
+
 void HttpConnection::count_memory() {
   if (phase_ == Phase::kClosed) return;
   update_held(parser_.held_bytes() + handler_->held_bytes());
@@ -241,6 +265,11 @@ size_t HttpConnection::held_bytes() const {
 bool HttpConnection::trusted() const {
   return logged_in_ ||
          (phase_ == Phase::kSending && server_.loop_.now() - since_ < kPromptReadTime);
+}
+
+bool HttpConnection::has_stalled_reader() const {
+  return phase_ == Phase::kSending && connection_->output_bytes() > MemoryClaim::kSmallBytes &&
+         server_.loop_.now() - std::max(since_, connection_->active_at()) > kStalledReadTime;
 }
 
 void HttpConnection::evict() {

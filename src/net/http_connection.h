@@ -11,6 +11,7 @@
 #include "net/address.h"
 #include "net/connection.h"
 #include "net/http_parser.h"
+#include "net/reply_body.h"
 
 namespace kvorum::net {
 
@@ -40,6 +41,8 @@ class HttpConnection final : private ConnectionHandler {
   HttpConnection& operator=(const HttpConnection&) = delete;
 
   const Endpoints& endpoints() const { return endpoints_; }
+  // The port, for the ReplyBody of a reply that may be long.
+  MemoryHolders& memory() const;
 
   // Answers on_upload. Only keep the body of a client that has logged in.
   void read_body(Body body);
@@ -50,7 +53,10 @@ class HttpConnection final : private ConnectionHandler {
   void count_memory();
 
   void add_header(std::string_view name, std::string_view value);
+  // For a short reply, which the budget cannot refuse.
   void reply(int status, std::string_view body);
+  // Empties `body`, which must not have been refused.
+  void reply(int status, ReplyBody& body);
   void begin_stream();
   // Returns false if the caller should wait for on_stream_drained before it sends more.
   [[nodiscard]] bool stream(std::string_view bytes);
@@ -81,6 +87,8 @@ class HttpConnection final : private ConnectionHandler {
   void enter(Phase phase, Monotonic deadline);
   void refuse(const HttpError& error);
   void send_head(int status);
+  // Returns whether the body must follow.
+  bool begin_reply(int status, size_t body_bytes);
   void finish_reply();
   void leave_place();
   void update_held(size_t bytes);
@@ -89,6 +97,7 @@ class HttpConnection final : private ConnectionHandler {
   Monotonic idle_since() const;
   bool overdue() const;
   bool trusted() const;
+  bool has_stalled_reader() const;
   size_t held_bytes() const;
   void evict();
   void close();

@@ -124,6 +124,15 @@ std::vector<MemoryHolders::Holder> HttpServer::holders() const {
   return holders;
 }
 
+std::optional<MemoryHolders::Holder> HttpServer::stalled_reader() const {
+  std::optional<Holder> largest;
+  for (const auto& [id, each] : connections_) {
+    if (!each->has_stalled_reader() || (largest && each->held_bytes() <= largest->bytes)) continue;
+    largest = Holder{id, each->held_bytes(), each->trusted()};
+  }
+  return largest;
+}
+
 std::optional<std::string> HttpServer::evict(uint64_t id) {
   const auto found = connections_.find(id);
   if (found == connections_.end() || found->second->held_bytes() == 0) return std::nullopt;

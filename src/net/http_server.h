@@ -23,6 +23,9 @@ struct HttpOptions {
   size_t connections_max = 0;
   // If set, it is called for each connection and must return a context.
   std::function<std::shared_ptr<const TlsContext>()> tls;
+  // If set, it gives the plain text for a request that the server itself refuses. Otherwise the
+  // reply is JSON.
+  std::function<std::string(const HttpError&)> describe_error;
 };
 
 class HttpServer final : public MemoryHolders {
@@ -46,6 +49,7 @@ class HttpServer final : public MemoryHolders {
   size_t held_bytes() const override;
   std::vector<Holder> holders() const override;
   std::optional<std::string> evict(uint64_t id) override;
+  std::optional<Holder> stalled_reader() const override;
 
  private:
   friend class HttpConnection;

@@ -44,6 +44,24 @@ class Limits(unittest.TestCase):
         list(dns.query.xfr(HOST, DOMAIN, port=self.resolver.port))
         self.assertEqual(self.metric('transfers_total{type="AXFR"}'), 1)
 
+    def test_a_transfer_that_exceeds_the_budget_fails_with_a_signed_error(self):
+        secondary = ("--dns.secondaries", f"{HOST}:{harness.free_port()}")
+        self.start(*secondary, "--dns.tsig-key", f"key:{SECRET}")
+        client = self.enterContext(self.server.client())
+        client.call("SET", "dns.big.test/SOA", "@ @ 0 60 5 86400 1")
+        client.pipeline([("SET", f"dns.{n}.big.test/TXT", "x" * 3900) for n in range(1000)])
+        wait(lambda: self.resolver.ask("999.big.test", "TXT", tcp=True).answer, "the records")
+
+        def transfer():
+            keys = {dns.name.from_text("key"): dns.tsig.Key("key", SECRET)}
+            messages = dns.query.xfr(HOST, "big.test", port=self.resolver.port, keyring=keys)
+            return sum(len(message.answer) for message in messages)
+
+        self.assertEqual(transfer(), 1003)
+        client.call("CONFIG", "SET", "maxmemory-clients", "4mb")
+        self.assertRaisesRegex(dns.xfr.TransferError, "SERVFAIL", transfer)
+        wait(lambda: "the DNS port refuses a reply" in self.server.log(), "a warning")
+
     def test_only_unsigned_queries_of_other_networks_are_limited(self):
         flags = ["--dns.rate-limit", "5", "--dns.trusted-networks", "127.0.0.0/24"]
         self.start(*flags, "--dns.tsig-key", f"key:{SECRET}")

@@ -19,7 +19,9 @@ void render_all(const OfflineRegistry& registry, std::string_view expression) {
     if (record->is_node()) continue;
     Renderer renderer(caller, "127.0.0.1");
     renderer.health_entry(*record);
-    CHECK(Json::accept(indented(renderer.out)));
+    std::string indented;
+    Indenter().append(indented, renderer.out);
+    CHECK(Json::accept(indented));
     if (filter) filter->accepts(renderer.out);
   }
 }

@@ -17,6 +17,12 @@
 namespace kvorum::http {
 namespace {
 
+class UnlimitedPort final : public net::MemoryHolders {
+  size_t held_bytes() const override { return 0; }
+  std::vector<Holder> holders() const override { return {}; }
+  std::optional<std::string> evict(uint64_t) override { return std::nullopt; }
+};
+
 void check_json(const std::string& input) {
   const std::vector<Command> expected{Command{input}};
   CHECK(parse_commands(fmt::format("[[{}]]", json_string(input))) == expected);
@@ -26,8 +32,11 @@ void check_json(const std::string& input) {
   resp::ReplyParser parser;
   parser.feed(input);
   if (const auto reply = parser.next(); reply && *reply) {
+    UnlimitedPort port;
+    net::ReplyBody body(port);
+    append_json(body, **reply);
     std::string json;
-    append_json(json, **reply);
+    while (body.size() > 0) json += body.take_piece();
     CHECK(nlohmann::json::accept(json), "{}", json);
   }
 }

@@ -119,6 +119,17 @@ class Memory(WithPassword):
                 self.connect(self.port, get * 5).recv(1)
         self.wait_evicted(1)
 
+    def test_a_reply_that_cannot_fit_is_refused(self):
+        self.redis.call("MSET", "escaped", bytes(MIB), "text", "é€\n" * 100_000)
+        self.redis.call("SET", "bytes", b"\xff" * 400_000)
+        refused = Web(self.port).ask("/kv?prefix=escaped", headers=ADMIN)
+        self.assertEqual(refused.status, 502)
+        self.assertIn(b"server.max_pending_bytes", refused.body)
+        values = {"text": "é€\n" * 100_000, "bytes": {"base64": "/" * 533_333 + "w=="}}
+        for key, value in values.items():
+            listed = Web(self.port).ask(f"/kv?prefix={key}", headers=ADMIN)
+            self.assertEqual(json.loads(listed.body)["keys"][0]["value"], value)
+
     def test_unread_events_count(self):
         for _ in range(4):
             self.assertIn(b" 200 ", self.connect(self.port, WATCH % b"event").recv(100))

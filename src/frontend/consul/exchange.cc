@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/fetch.h"
-#include "frontend/consul/json.h"
+#include "frontend/consul/replies.h"
 #include "frontend/consul/unsupported.h"
 #include "frontend/http/cross_site.h"
 
@@ -162,7 +162,9 @@ std::string_view Exchange::argument() const {
 // Calls
 
 client::LoginLink& Exchange::link() {
-  return route_->kind == Route::Kind::kWrite ? login_->writing : login_->reading;
+  auto& link = route_->kind == Route::Kind::kWrite ? login_->writing : login_->reading;
+  link.claim_replies_in(memory());
+  return link;
 }
 
 client::LoginLink::Done Exchange::unless_failed(OnReply on_reply) {
@@ -258,7 +260,8 @@ void Exchange::add_header(std::string_view name, std::string_view value) {
   connection_.add_header(name, value);
 }
 
-void Exchange::reply(int status, std::string_view type, std::string_view body) {
+void Exchange::reply(int status, std::string_view type, net::ReplyBody& body) {
+  if (!body.fits()) return refuse({{}, client::ErrorKind::kReplyTooLong});
   if (std::exchange(answered_, true)) return;
   timer_.cancel();
   if (bypass_timer_) bypass_timer_->cancel();
@@ -269,9 +272,23 @@ void Exchange::reply(int status, std::string_view type, std::string_view body) {
   std::string().swap(request_.body);
 }
 
+void Exchange::reply_json(net::ReplyBody& json, int status) {
+  if (!request_.has("pretty") || !json.fits()) return reply(status, "application/json", json);
+  net::ReplyBody pretty(memory());
+  if (pretty.expect(json.size())) indent(json, pretty);
+  reply(status, "application/json", pretty);
+}
+
+void Exchange::reply(int status, std::string_view type, std::string_view text) {
+  net::ReplyBody body(memory());
+  if (body.expect(text.size())) body.append(std::string(text));
+  reply(status, type, body);
+}
+
 void Exchange::reply_json(std::string_view json, int status) {
-  if (request_.has("pretty")) return reply(status, "application/json", indented(json));
-  reply(status, "application/json", json);
+  net::ReplyBody body(memory());
+  body.append(std::string(json));
+  reply_json(body, status);
 }
 
 void Exchange::refuse(int status, std::string_view message) {
@@ -287,6 +304,12 @@ void Exchange::refuse(const client::Error& error) {
     refuse(403, "Permission denied: send a token, which is user:password");
   } else if (error.lacks_access() || error.kind == kProtectedMode) {
     refuse(403, "Permission denied: " + error.message);
+  } else if (error.kind == kReplyTooLong) {
+    const bool may_write = route_->kind == Route::Kind::kWrite;
+    refuse(500, fmt::format("{}{}", may_write ? "UNCERTAIN writes may have taken effect, but " : "",
+                            net::kReplyDoesNotFit));
+  } else if (error.message.starts_with("ERR value exceeds maximum allowed size")) {
+    refuse(413, "Value exceeds storage.max_value_bytes, so it is too large: " + error.message);
   } else if (error.kind == kUnavailable && !context_.backend.knows_leader()) {
     refuse(500, "No cluster leader");
   } else {

@@ -51,9 +51,14 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   [[nodiscard]] bool waits_for(const std::vector<Awaited>& awaited);
 
   void add_header(std::string_view name, std::string_view value);
-  void reply(int status, std::string_view type, std::string_view body);
+  // A reply whose size depends on the data must be built in a net::ReplyBody of this.
+  net::MemoryHolders& memory() const { return connection_.memory(); }
+  // If the budget has refused the body, the client is told that instead.
+  void reply(int status, std::string_view type, net::ReplyBody& body);
+  void reply_json(net::ReplyBody& json, int status = 200);
+  void reply(int status, std::string_view type, std::string_view text);
   void reply_json(std::string_view json, int status = 200);
-  void reply_empty(int status = 200) { reply(status, {}, {}); }
+  void reply_empty(int status = 200) { reply(status, {}, ""); }
   void refuse(int status, std::string_view message);
   void refuse(const client::Error& error);
 

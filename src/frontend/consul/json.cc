@@ -10,18 +10,6 @@ namespace {
 
 constexpr int kJsonDepthMax = 32;
 
-// Calls `visit` with each byte, and with whether it is outside of all strings.
-template <class Visit>
-void scan_json(std::string_view json, const Visit& visit) {
-  bool quoted = false;
-  bool escaped = false;
-  for (const char c : json) {
-    if (c == '"' && !escaped) quoted = !quoted;
-    escaped = quoted && !escaped && c == '\\';
-    visit(c, !quoted);
-  }
-}
-
 // `name` has only letters and digits.
 bool names_field(std::string_view given, std::string_view name) {
   constexpr char kLowerCaseBit = 0x20;
@@ -39,10 +27,12 @@ bool names_field(std::string_view given, std::string_view name) {
 Result<Json> parse_json(std::string_view text) {
   int depth = 0;
   int deepest = 0;
-  scan_json(text, [&](char c, bool outside) {
-    if (outside && (c == '[' || c == '{')) deepest = std::max(deepest, ++depth);
-    if (outside && (c == ']' || c == '}')) --depth;
-  });
+  JsonScanner scanner;
+  for (const char c : text) {
+    if (!scanner.is_outside(c)) continue;
+    if (c == '[' || c == '{') deepest = std::max(deepest, ++depth);
+    if (c == ']' || c == '}') --depth;
+  }
   if (deepest > kJsonDepthMax) {
     return fail("Request decode failed: the JSON has more than {} levels", kJsonDepthMax);
   }
@@ -64,22 +54,25 @@ void append_quoted(std::string& out, std::string_view text) {
   }
 }
 
-std::string indented(std::string_view json) {
-  std::string out;
-  size_t depth = 0;
-  bool opened = false;
-  const auto new_line = [&] { out.append(1, '\n').append(4 * depth, ' '); };
-  scan_json(json, [&](char c, bool outside) {
-    const bool closes = outside && depth > 0 && (c == ']' || c == '}');
-    if (closes) --depth;
-    if (closes != opened) new_line();
+bool JsonScanner::is_outside(char c) {
+  if (c == '"' && !escaped) quoted = !quoted;
+  escaped = quoted && !escaped && c == '\\';
+  return !quoted;
+}
+
+void Indenter::append(std::string& out, std::string_view json) {
+  const auto new_line = [&] { out.append(1, '\n').append(4 * depth_, ' '); };
+  for (const char c : json) {
+    const bool outside = scanner_.is_outside(c);
+    const bool closes = outside && depth_ > 0 && (c == ']' || c == '}');
+    if (closes) --depth_;
+    if (closes != opened_) new_line();
     out += c;
-    opened = outside && (c == '[' || c == '{');
-    if (opened) ++depth;
+    opened_ = outside && (c == '[' || c == '{');
+    if (opened_) ++depth_;
     if (outside && c == ',') new_line();
     if (outside && c == ':') out += ' ';
-  });
-  return out + '\n';
+  }
 }
 
 Fields::Fields(const Json& object, std::string& error) : object_(object), error_(error) {

@@ -21,8 +21,26 @@ Result<Json> parse_json(std::string_view text);
 // Bytes that are not UTF-8 become U+FFFD, here and in append_quoted().
 std::string text_of(const Json& value);
 void append_quoted(std::string& out, std::string_view text);
-// For ?pretty. `json` has no blanks outside of its strings.
-std::string indented(std::string_view json);
+
+// Follows the bytes of a JSON text.
+struct JsonScanner {
+  // Whether the next byte, `c`, is outside of all strings.
+  bool is_outside(char c);
+
+  bool quoted = false;
+  bool escaped = false;
+};
+
+// For ?pretty. It takes the pieces of a text that has no blanks outside of its strings.
+class Indenter {
+ public:
+  void append(std::string& out, std::string_view json);
+
+ private:
+  JsonScanner scanner_;
+  size_t depth_ = 0;
+  bool opened_ = false;
+};
 
 // Reads the fields of an object. As in Consul, names match in any letter case and with
 // underscores, and null counts as missing. A field of the wrong type reads as missing, and the

@@ -168,11 +168,14 @@ uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::
   }
   const NameNode* apex = tree.find(query_.name());
   if (apex == nullptr || !apex->is_apex()) return KNOT_RCODE_NOTAUTH;
+  bool fits = true;
   const auto emit = [&](std::string_view owner, uint16_t type, uint32_t ttl,
                         std::string_view data) {
+    if (!fits) return;
     if (message_.size() > kTransferMessageBytes) {
       finish(request, KNOT_RCODE_NOERROR, out);
       begin(request);
+      fits = request.body == nullptr || request.body->fits();
     }
     message_.set_authoritative();
     message_.add(owner, type, ttl, data);
@@ -186,7 +189,12 @@ uint16_t Responder::transfer(const Request& request, const NameTree& tree, std::
   } else {  // For IXFR, the SOA alone tells the secondary to use TCP (RFC 1995 2).
     emit(apex->name, KNOT_RRTYPE_SOA, tree.soa_ttl(*apex), tree.soa(*apex, serial));
   }
-  return KNOT_RCODE_NOERROR;
+  if (fits) return KNOT_RCODE_NOERROR;
+  // The messages so far are dropped, so the error must be signed as the first one.
+  out.clear();
+  signer_.check_request(query_, true);
+  begin(request);
+  return KNOT_RCODE_SERVFAIL;
 }
 
 }  // namespace kvorum::dns

@@ -12,6 +12,7 @@
 #include "frontend/dns/serial_steps.h"
 #include "frontend/dns/tsig.h"
 #include "frontend/dns/updates/update.h"
+#include "net/reply_body.h"
 
 namespace kvorum::dns {
 
@@ -22,6 +23,7 @@ struct Request {
   Monotonic arrived{0};
   unsigned deferrals = 0;
   std::optional<uint16_t> update_code{};  // the outcome, once the update has been executed
+  net::ReplyBody* body = nullptr;         // if the reply is appended to its text: counts a transfer
 };
 
 class Responder {

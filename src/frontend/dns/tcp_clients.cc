@@ -35,13 +35,16 @@ size_t TcpClients::on_input(net::Connection& connection, std::string_view input)
     if (rest.size() < kLengthBytes + size) break;
     Client& client = clients_.at(&connection);
     if (client.deferrals == 0) client.arrived = clock_.monotonic();
+    net::ReplyBody body(*this, net::MemoryClaim::Share::kAll);
     const Request request{rest.substr(kLengthBytes, size),
                           client.peer,
                           true,
                           client.arrived,
                           client.deferrals,
-                          std::exchange(client.update_code, std::nullopt)};
-    const Progress progress = respond_(request, client.id, connection.out());
+                          std::exchange(client.update_code, std::nullopt),
+                          &body};
+    const Progress progress = respond_(request, client.id, body.text());
+    body.send_to(connection);
     if (progress != Progress::kAnswered) {
       if (progress == Progress::kDeferred) ++client.deferrals;
       connection.pause_reading();

@@ -23,12 +23,14 @@ void serve_commands(Client& client, const net::HttpRequest& request) {
                          fmt::format("ERR this use of '{}' needs a Redis connection", command[0]));
   }
   if (commands->empty()) return client.reply(200, "application/json", "[]");
-  auto collect = [&client, missing = commands->size(),
-                  json = std::string("[")](const resp::Value& value) mutable {
-    append_json(json, value);
-    json += --missing == 0 ? ']' : ',';
-    client.note_collected(json.size());
-    if (missing == 0) client.reply(200, "application/json", json);
+  // The reply to a write may be all that is left of a value.
+  const auto json =
+      std::make_shared<net::ReplyBody>(client.memory(), net::MemoryClaim::Share::kAll);
+  json->text() = '[';
+  auto collect = [&client, missing = commands->size(), json](const resp::Value& value) mutable {
+    append_json(*json, value);
+    json->text() += --missing == 0 ? ']' : ',';
+    if (missing == 0 || !json->fits()) client.reply(200, "application/json", *json);
   };
   client.call(*commands, collect);
 }

@@ -47,6 +47,11 @@ void Client::call(const std::vector<Command>& commands, client::LocalLink::OnVal
   link_.call(commands, std::move(on_reply), writes ? SIZE_MAX : kReplyBytesMax);
 }
 
+// Growth is reported when the link has been read, because a report may close the connection.
+void Client::note_collected(size_t bytes) {
+  if (bytes < std::exchange(collected_bytes_, bytes)) connection_.count_memory();
+}
+
 void Client::connect_link(net::Fd socket) {
   backend_.accept(std::move(socket), connection_.endpoints());
 }
@@ -131,7 +136,14 @@ void Client::add_common_headers(const char* type) {
   add_header("X-Content-Type-Options", "nosniff");
 }
 
-void Client::reply(int status, const char* type, std::string_view body) {
+void Client::reply(int status, const char* type, std::string_view text) {
+  net::ReplyBody body(memory());
+  if (body.expect(text.size())) body.append(std::string(text));
+  reply(status, type, body);
+}
+
+void Client::reply(int status, const char* type, net::ReplyBody& body) {
+  if (!body.fits()) return refuse(502, fmt::format("ERR {}", net::kReplyDoesNotFit));
   cancel_timeout();
   collected_bytes_ = 0;
   add_common_headers(type);

@@ -30,14 +30,18 @@ class Client final : public net::HttpHandler,
   void call(const std::vector<Command>& commands, client::LocalLink::OnValue on_reply);
 
   void add_header(const char* name, const char* value) { connection_.add_header(name, value); }
-  void reply(int status, const char* type, std::string_view body);
+  // A reply whose size depends on the data must be built in a net::ReplyBody of this.
+  net::MemoryHolders& memory() const { return connection_.memory(); }
+  // If the budget has refused the body, the client is told that instead.
+  void reply(int status, const char* type, net::ReplyBody& body);
+  void reply(int status, const char* type, std::string_view text);
   // Replies {"error": message}, or ends the stream if one has begun. Closes the link.
   void refuse(int status, std::string_view message);
   // The same for an error reply of the node. `status` applies unless its kind implies one.
   void pass_error(const client::Error& error, int status = 400);
 
-  // The size of the reply that the route has built so far. It counts as the client's memory.
-  void note_collected(size_t bytes) { collected_bytes_ = bytes; }
+  // What the route holds besides a net::ReplyBody. It counts as the client's memory.
+  void note_collected(size_t bytes);
 
   // Calls `then` unless the request ends first. Replaces the previous timeout.
   void set_timeout(std::chrono::milliseconds delay, std::function<void()> then);

@@ -95,13 +95,13 @@ class TargetList final : public RegistryScan {
     }
     if (!left_out_.empty())
       visitor().add_header("Kvorum-Left-Out", std::to_string(left_out_.size()).c_str());
-    std::string json = "[";
-    json.reserve(bytes_ + 2);
-    for (const auto& [service, targets] : services_) json += targets.json;
-    services_.clear();
-    if (json.ends_with(',')) json.pop_back();
-    json += ']';
-    visitor().reply(200, "application/json", json);
+    if (!services_.empty()) services_.rbegin()->second.json.pop_back();  // the last comma
+    visitor().note_collected(0);
+    net::ReplyBody body(visitor().memory(), net::MemoryClaim::Share::kAll);
+    body.append("[");
+    for (auto& [service, targets] : services_) body.append(std::move(targets.json));
+    body.append("]");
+    visitor().reply(200, "application/json", body);
   }
 
   std::map<std::string, Targets> services_;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -55,25 +56,39 @@ class CommandReader final : public nlohmann::json::json_sax_t {
   int depth_ = 0;
 };
 
-void append_array(std::string& out, const std::vector<resp::Value>& elements) {
-  out += '[';
-  for (size_t i = 0; i < elements.size(); ++i) {
-    if (i > 0) out += ',';
-    append_json(out, elements[i]);
+// Escapes make a text up to six times as long, so a long one is counted in steps. This is a
+// multiple of three, for base64.
+constexpr size_t kStepBytes = size_t{3} * 4096;
+
+void append_string(net::ReplyBody& body, std::string_view bytes) {
+  body.text() += '"';
+  for (size_t at = 0; at < bytes.size() && body.fits(); at += kStepBytes) {
+    const std::string quoted = json_string(bytes.substr(at, kStepBytes));
+    body.text().append(quoted, 1, quoted.size() - 2);
   }
-  out += ']';
+  body.text() += '"';
 }
 
-void append_object(std::string& out, const std::vector<resp::Value>& elements) {
-  out += '{';
-  for (size_t i = 0; i + 1 < elements.size(); i += 2) {
-    if (i > 0) out += ',';
+void append_array(net::ReplyBody& body, const std::vector<resp::Value>& elements) {
+  body.text() += '[';
+  for (size_t i = 0; i < elements.size() && body.fits(); ++i) {
+    if (i > 0) body.text() += ',';
+    append_json(body, elements[i]);
+  }
+  body.text() += ']';
+}
+
+void append_object(net::ReplyBody& body, const std::vector<resp::Value>& elements) {
+  body.text() += '{';
+  for (size_t i = 0; i + 1 < elements.size() && body.fits(); i += 2) {
+    if (i > 0) body.text() += ',';
     const resp::Value& key = elements[i];
     const bool is_text = key.type == resp::Value::Type::kBulk || !key.text.empty();
-    out.append(json_string(is_text ? key.text : resp::to_string(key))).append(":");
-    append_json(out, elements[i + 1]);
+    append_string(body, is_text ? key.text : resp::to_string(key));
+    body.text() += ':';
+    append_json(body, elements[i + 1]);
   }
-  out += '}';
+  body.text() += '}';
 }
 
 }  // namespace
@@ -105,6 +120,24 @@ std::string json_text(std::string_view bytes) {
   return fmt::format(R"({{"base64":"{}"}})", encode_base64(bytes));
 }
 
+void append_text(net::ReplyBody& body, std::string_view bytes) {
+  const bool is_text = is_utf8(bytes);
+  body.text() += is_text ? "\"" : R"({"base64":")";
+  while (!bytes.empty() && body.fits()) {
+    size_t size = std::min(bytes.size(), kStepBytes);
+    // A step must not end within a character.
+    while (is_text && size < bytes.size() && (bytes[size] & 0xc0) == 0x80) ++size;
+    if (is_text) {
+      const std::string quoted = nlohmann::json(bytes.substr(0, size)).dump();
+      body.text().append(quoted, 1, quoted.size() - 2);
+    } else {
+      body.text() += encode_base64(bytes.substr(0, size));
+    }
+    bytes.remove_prefix(size);
+  }
+  body.text() += is_text ? "\"" : "\"}";
+}
+
 void append_item(std::string& items, std::string_view json) {
   if (!items.empty()) items += ',';
   items += json;
@@ -114,21 +147,21 @@ std::string json_error(std::string_view message) {
   return fmt::format(R"({{"error":{}}})", json_string(message));
 }
 
-void append_json(std::string& out, const resp::Value& value) {
+void append_json(net::ReplyBody& body, const resp::Value& value) {
   using Type = resp::Value::Type;
+  std::string& out = body.text();
   switch (value.type) {
     case Type::kArray:
     case Type::kSet:
     case Type::kPush:
-      return append_array(out, value.elements);
+      return append_array(body, value.elements);
     case Type::kMap:
-      return append_object(out, value.elements);
+      return append_object(body, value.elements);
     case Type::kSimple:
     case Type::kBulk:
     case Type::kBigNumber:
     case Type::kVerbatim:
-      out += json_string(value.text);
-      return;
+      return append_string(body, value.text);
     case Type::kError:
       out += json_error(value.text);
       return;

@@ -13,35 +13,45 @@ std::string json_ttl(int64_t ttl_ms) {
   return ttl_ms < 0 ? "null" : std::to_string(ttl_ms);
 }
 
-std::string json_field(const client::Field& field) {
-  return fmt::format(R"({{"field":{},"value":{},"ttl_ms":{}}})", json_text(field.name),
-                     json_text(field.value), json_ttl(field.ttl_ms));
+void append_field(net::ReplyBody& body, const client::Field& field) {
+  body.text() += R"({"field":)";
+  append_text(body, field.name);
+  body.text() += R"(,"value":)";
+  append_text(body, field.value);
+  body.text() += fmt::format(R"(,"ttl_ms":{}}})", json_ttl(field.ttl_ms));
 }
 
-std::string json_value(const client::Entry& key) {
-  if (key.value.is_null()) return "null";
-  if (key.type == "string") return json_text(key.value.text);
-  std::string items;
+void append_value(net::ReplyBody& body, const client::Entry& key) {
+  if (key.value.is_null()) return append_json(body, key.value);
+  if (key.type == "string") return append_text(body, key.value.text);
+  body.text() += '[';
   for (const resp::Value& item : key.value.elements) {
-    append_item(items, key.type == "hash" ? json_field(client::Field(item)) : json_text(item.text));
+    if (!body.fits()) return;
+    if (&item != key.value.elements.data()) body.text() += ',';
+    key.type == "hash" ? append_field(body, client::Field(item)) : append_text(body, item.text);
   }
-  return fmt::format("[{}]", items);
+  body.text() += ']';
 }
 
-std::string json_page(const client::Page& page, Query query, size_t limit) {
+void reply_with_page(Client& client, const client::Page& page, Query query, size_t limit) {
   const std::vector<client::Entry>& keys = page.entries;
-  std::string items;
+  net::ReplyBody body(client.memory());
+  body.text() = fmt::format(R"({{"id":"{}","keys":[)", page.id);
   for (const client::Entry& key : keys) {
-    append_item(items, fmt::format(R"({{"key":{},"type":"{}","id":"{}","ttl_ms":{},"value":{}}})",
-                                   json_text(key.key), key.type, key.id, json_ttl(key.ttl_ms),
-                                   json_value(key)));
+    if (!body.fits()) break;
+    if (&key != keys.data()) body.text() += ',';
+    body.text() += fmt::format(R"({{"key":{},"type":"{}","id":"{}","ttl_ms":{},"value":)",
+                               json_text(key.key), key.type, key.id, json_ttl(key.ttl_ms));
+    append_value(body, key);
+    body.text() += '}';
   }
   std::string next = "null";
   if (keys.size() == limit) {
     query["after"] = keys.back().key;
     next = json_text("/kv?" + format_query(query));
   }
-  return fmt::format(R"({{"id":"{}","keys":[{}],"next":{}}})", page.id, items, next);
+  body.text() += fmt::format(R"(],"next":{}}})", next);
+  client.reply(200, "application/json", body);
 }
 
 // A variable that is empty by mistake must not delete more than was meant.
@@ -81,7 +91,7 @@ void serve_key_list(Client& client, const net::HttpRequest& request) {
     if (!selection) return;
     const Command fetch = client::fetch_all(*selection, limit, parameter(query, "after"));
     call_all(client, {fetch}, [&client, query, limit](const Replies& replies) {
-      client.reply(200, "application/json", json_page(page_of(replies[0]), query, limit));
+      reply_with_page(client, page_of(replies[0]), query, limit);
     });
   };
   apply_query(client, request.query, {"prefix", "from", "to", "after", "limit"}, list);

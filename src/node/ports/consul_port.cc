@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "frontend/consul/replies.h"
 #include "frontend/consul/service.h"
 #include "node/certificates.h"
 #include "node/ports/listening.h"
@@ -38,6 +39,7 @@ ConsulPort::ConsulPort(NodeServices& node, const Certificates& certificates)
     : node_(node), config_(node.settings.snapshot()) {
   net::HttpOptions options;
   options.connections_max = config_->consul.max_connections;
+  options.describe_error = consul::describe_http_error;
   if (config_->consul.tls) options.tls = [&certificates] { return certificates.for_http(); };
   service_ =
       std::make_unique<consul::Service>(static_cast<Backend&>(*this), *config_, std::move(options));

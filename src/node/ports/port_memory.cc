@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/logger.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::server {
@@ -17,11 +18,26 @@ PortMemory::PortMemory(NodeServices& node, std::string_view protocol, net::Event
   loop.host(*this);
   loop.on_turn_end([this] { check(); });
   connections.on_growth = [this] { check(); };
+  connections.prepare_claim = [this](size_t bytes) { return prepare_claim(bytes); };
+  connections.on_refusal = [this](size_t bytes) { note_refusal(bytes); };
 }
 
 void PortMemory::check() {
-  node_.client_memory.report(*this, connections_.held_bytes(),
+  node_.client_memory.report(*this, connections_.held_bytes() + connections_.claimed_bytes(),
                              pending_bytes_max_of(settings_.get()));
+}
+
+// A client that does not read must not keep others from getting their replies.
+net::MemoryHolders::Budget PortMemory::prepare_claim(size_t bytes) {
+  const size_t bytes_max = pending_bytes_max_of(settings_.get());
+  while (true) {
+    check();
+    const size_t used = node_.client_memory.bytes();
+    const bool fits = used + bytes <= net::claimable_bytes(bytes_max);
+    const auto stalled = fits ? std::nullopt : connections_.stalled_reader();
+    if (!stalled) return {bytes_max, used};
+    close({.session_id = stalled->id, .bytes = stalled->bytes});
+  }
 }
 
 std::vector<Holder> PortMemory::holders() const {
@@ -39,6 +55,16 @@ void PortMemory::close(const Holder& holder) {
   node_.loops.loop(0).post_task(
       [name = fmt::format("{} client {}", protocol_, *address),
        bytes = holder.bytes](ClientLoop& loop) { loop.memory().note_closed(name, bytes); });
+}
+
+void PortMemory::note_refusal(size_t bytes) {
+  node_.loops.loop(0).post_task([protocol = protocol_, bytes](ClientLoop& loop) {
+    log_warning(
+        "the {} port refuses a reply of at least {} bytes: it does not fit into "
+        "server.max_pending_bytes",
+        protocol, bytes);
+    ++loop.stats().closed_for_memory;
+  });
 }
 
 bool PortMemory::drain() {

@@ -1,5 +1,6 @@
-// PortMemory: the part of the HTTP or DNS port in server.max_pending_bytes. Create it before the
-// port's loop runs, and destroy it when no thread of the node reports memory any more.
+// PortMemory: the part of the HTTP, Consul or DNS port in server.max_pending_bytes: what its
+// connections hold, and the replies that it is building. Create it before the port's loop runs, and
+// destroy it when no thread of the node reports memory any more.
 #pragma once
 
 #include <functional>
@@ -28,6 +29,8 @@ class PortMemory final : private ClientMemory::Share, private Stage {
   void close(const Holder& holder) override;
   bool drain() override;
   void check();
+  net::MemoryHolders::Budget prepare_claim(size_t bytes);
+  void note_refusal(size_t bytes);
 
   NodeServices& node_;
   const std::string_view protocol_;

@@ -26,14 +26,21 @@ std::optional<KvEntry> KvEntry::of(const client::Entry& stored, std::string_view
   return entry;
 }
 
-void KvEntry::append_json(std::string& out) const {
+void KvEntry::append_json(net::ReplyBody& body) const {
+  std::string& out = body.text();
   out += fmt::format(R"({{"LockIndex":{},"Key":)", lock_index);
   append_quoted(out, name);
   out += fmt::format(R"(,"Flags":{},"Value":)", flags);
   if (value.empty()) {
     out += "null";
   } else {
-    out.append(1, '"').append(http::encode_base64(value)).append(1, '"');
+    // A Redis client may have written a value of any size. Base64 works in groups of three bytes.
+    constexpr size_t kStepBytes = size_t{3} * 4096;
+    out += '"';
+    for (size_t at = 0; at < value.size() && body.fits(); at += kStepBytes) {
+      out += http::encode_base64(value.substr(at, kStepBytes));
+    }
+    out += '"';
   }
   if (!session.empty()) append_quoted(out.append(R"(,"Session":)"), session);
   const auto shown = [](uint64_t revision) { return revision == 0 ? 0 : index_of(revision); };

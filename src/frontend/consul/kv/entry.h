@@ -10,13 +10,14 @@
 #include <string_view>
 
 #include "client/fetch.h"
+#include "net/reply_body.h"
 
 namespace kvorum::consul {
 
 struct KvEntry {
   // Nothing for other data types. `folder` is what precedes the name in the key.
   static std::optional<KvEntry> of(const client::Entry& stored, std::string_view folder);
-  void append_json(std::string& out) const;
+  void append_json(net::ReplyBody& body) const;
 
   std::string_view name;
   std::string_view value;

@@ -24,13 +24,14 @@ KvForm kv_form_of(const Request& request) {
 }
 
 struct KvRead {
+  explicit KvRead(net::MemoryHolders& port) : body(port) {}
   bool is_prefix() const { return form == KvForm::kTree || form == KvForm::kNames; }
   bool found() const { return modified != 0; }
   bool shows_deletions() const { return is_prefix() || !found(); }
 
   KvForm form = KvForm::kEntry;
   std::string key;
-  std::string body;
+  net::ReplyBody body;
   uint64_t modified = 0;  // the newest revision among its entries
   uint64_t revision = 0;  // of the state that was read
 };
@@ -79,7 +80,7 @@ class KvPart final : public Part {
   void get(Exchange& exchange);
   void render(const Exchange& exchange, const client::Page& page, KvRead& read) const;
   void answer_when_mirrored(Exchange& exchange, const std::shared_ptr<KvRead>& read);
-  void answer(Exchange& exchange, const KvRead& read) const;
+  void answer(Exchange& exchange, KvRead& read) const;
 
   Context& context_;
   const std::string folder_;
@@ -109,7 +110,7 @@ void KvPart::apply(const client::Change& change) {
 
 void KvPart::get(Exchange& exchange) {
   if (redirects_double_slash(exchange)) return;
-  const auto read = std::make_shared<KvRead>();
+  const auto read = std::make_shared<KvRead>(exchange.memory());
   read->form = kv_form_of(exchange.request());
   read->key.append(folder_).append(exchange.argument());
   if (!read->is_prefix()) {
@@ -136,14 +137,15 @@ void KvPart::render(const Exchange& exchange, const client::Page& page, KvRead& 
   const std::string_view separator =
       request.get(request.has("separator") ? "separator" : "seperator");
   read.revision = client::revision_of(page.id);
-  read.body = '[';
+  std::string& json = read.body.text();
+  if (read.form != KvForm::kRaw) json = '[';
   std::optional<std::string_view> previous;
   for (const client::Entry& stored : page.entries) {
     const std::optional<KvEntry> entry = KvEntry::of(stored, folder_);
     if (!entry) continue;
     read.modified = std::max(read.modified, entry->modified);
     if (read.form == KvForm::kRaw) {
-      read.body = entry->value;
+      if (read.body.expect(entry->value.size())) read.body.append(std::string(entry->value));
       return;
     }
     std::string_view name = entry->name;
@@ -151,11 +153,11 @@ void KvPart::render(const Exchange& exchange, const client::Page& page, KvRead& 
       const size_t at = name.find(separator, exchange.argument().size());
       if (at != std::string_view::npos) name = name.substr(0, at + separator.size());
     }
-    if (name == previous) continue;
-    if (std::exchange(previous, name)) read.body += ',';
-    read.form == KvForm::kNames ? append_quoted(read.body, name) : entry->append_json(read.body);
+    if (name == previous || !read.body.fits()) continue;
+    if (std::exchange(previous, name)) json += ',';
+    read.form == KvForm::kNames ? append_quoted(json, name) : entry->append_json(read.body);
   }
-  read.body += ']';
+  json += ']';
 }
 
 // The read may have seen a deletion that has no tombstone yet.
@@ -168,7 +170,7 @@ void KvPart::answer_when_mirrored(Exchange& exchange, const std::shared_ptr<KvRe
                          });
 }
 
-void KvPart::answer(Exchange& exchange, const KvRead& read) const {
+void KvPart::answer(Exchange& exchange, KvRead& read) const {
   const uint64_t deleted =
       read.shows_deletions() ? recent_.last_deletion(read.key, read.is_prefix()) : 0;
   const uint64_t revision = std::max(read.modified, std::min(deleted, read.revision));

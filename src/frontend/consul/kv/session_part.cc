@@ -322,14 +322,17 @@ void SessionPart::list_of_node(Exchange& exchange) {
 
 void SessionPart::list(Exchange& exchange, const std::optional<std::string>& node) {
   if (exchange.blocks(revision_, {{records_, true}})) return;
-  std::string json = "[";
+  net::ReplyBody body(exchange.memory());
+  std::string& json = body.text() = "[";
   for (const auto& [id, known] : known_) {
     if (!known.session || (node && http::lower_case(known.session->node_name()) != *node)) continue;
     if (!exchange.rights().may_read(records_ + id)) continue;
-    if (json.size() > 1) json += ',';
+    if (!body.fits()) break;
+    if (json.back() != '[') json += ',';
     json += json_of(id, known);
   }
-  exchange.reply_json(json += ']');
+  json += ']';
+  exchange.reply_json(body);
 }
 
 }  // namespace

@@ -25,26 +25,26 @@ void run_kv_operations(Exchange& exchange, const std::string& prefix,
   exchange.eval(kv_transaction_script(), {}, arguments, std::move(on_reply));
 }
 
-std::string transaction_errors(const std::vector<resp::Value>& errors) {
-  std::string json = R"({"Results":null,"Errors":[)";
+void append_errors(std::string& json, const std::vector<resp::Value>& errors) {
+  json += R"({"Results":null,"Errors":[)";
   for (const resp::Value& error : errors) {
     if (json.back() != '[') json += ',';
     json += fmt::format(R"({{"OpIndex":{},"What":)", error.elements[0].integer);
     append_quoted(json, error.elements[1].text);
     json += '}';
   }
-  return json += ']';
+  json += ']';
 }
 
-std::string transaction_results(const client::Page& results) {
-  std::string json = R"({"Results":[)";
+void append_results(net::ReplyBody& body, const client::Page& results) {
+  std::string& json = body.text() = R"({"Results":[)";
   for (const client::Entry& result : results.entries) {
-    if (json.back() != '[') json += ',';
-    KvEntry::of(result, {})->append_json(json.append(R"({"KV":)"));
+    if (!body.fits()) return;
+    json += json.back() == '[' ? R"({"KV":)" : R"(,{"KV":)";
+    KvEntry::of(result, {})->append_json(body);
     json += '}';
   }
   json += R"(],"Errors":null)";
-  return json;
 }
 
 }  // namespace
@@ -72,13 +72,16 @@ void serve_transaction(Exchange& exchange, const std::string& prefix) {
     const std::vector<resp::Value>& errors = reply.elements[0].elements;
     const Result<client::Page> results = client::Page::parse(reply.elements[1]);
     if (!results) return exchange.refuse(500, results.error().message);
-    std::string json = errors.empty() ? transaction_results(*results) : transaction_errors(errors);
+    net::ReplyBody body(exchange.memory());
+    std::string& json = body.text();
+    errors.empty() ? append_results(body, *results) : append_errors(json, errors);
     if (!writes) {
       json += R"(,"Index":0,"LastContact":0,"KnownLeader":true,"ConsistencyLevel":"")";
       exchange.add_header("X-Consul-KnownLeader", "true");
       exchange.add_header("X-Consul-LastContact", "0");
     }
-    exchange.reply_json(json += '}', errors.empty() ? 200 : 409);
+    json += '}';
+    exchange.reply_json(body, errors.empty() ? 200 : 409);
   });
 }
 

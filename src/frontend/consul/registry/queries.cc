@@ -47,7 +47,10 @@ class Query {
   bool blocks(std::string_view topic) {
     return exchange_.blocks(index_.revision_of(topic), {{std::string(topic)}});
   }
-  void finish(std::string_view end) { exchange_.reply_json(out_.append(end)); }
+  void finish(std::string_view end, int status = 200) {
+    body_.append(std::move(out_.append(end)));
+    exchange_.reply_json(body_, status);
+  }
   bool selects(const Node& node) const { return node_meta_.accepts(render_.meta_of(node)); }
   bool selects(const Record& record);
   // The checks of the common node say nothing about what Redis clients have written.
@@ -69,6 +72,7 @@ class Query {
   const Caller caller_;
   Renderer render_;
   std::string& out_ = render_.out;
+  net::ReplyBody body_{exchange_.memory()};  // what precedes `out_`
   const Filter filter_;
   Filter node_meta_;
   std::vector<std::string> tags_;
@@ -102,6 +106,7 @@ bool Query::selects(const Record& record) {
 }
 
 void Query::add(FunctionRef<void()> render, std::optional<std::string_view> name) {
+  if (!body_.absorb(out_)) return;
   if (name && !names_.emplace(*name).second) return;
   const size_t before = out_.size();
   render_.separate();
@@ -152,10 +157,12 @@ void Query::catalog_services() {
   const auto selected = is_whole ? ByName<ServiceSummary>() : selected_summary();
   out_.assign(1, '{');
   for (const auto& [name, service] : is_whole ? index_.summary() : selected) {
+    if (!body_.absorb(out_)) break;
     render_.separate();
     render_.name(name);
     out_ += '[';
     for (const auto& [tag, count] : service.tags) {
+      if (!body_.absorb(out_)) break;
       render_.separate();
       append_quoted(out_, tag);
     }
@@ -313,7 +320,7 @@ void Query::finish_agent_health(std::optional<Verdict> health, std::string_view 
   if (health) exchange_.add_header("X-Consul-Reason", verdict_name(*health));
   const Request& request = exchange_.request();
   const bool as_text = request.has("format") ? request.get("format") == "text" : request.wants_text;
-  if (!as_text) return exchange_.reply_json(out_, status);
+  if (!as_text) return finish("", status);
   exchange_.reply(status, "text/plain", health ? verdict_name(*health) : not_found);
 }
 
@@ -331,6 +338,7 @@ void Query::agent_health_by_name() {
   if (const Node* node = caller_.agent_node()) {
     for (const Record* instance : index_.instances_of(argument_)) {
       if (instance->node != node->name || !caller_.sees(*instance)) continue;
+      body_.absorb(out_);
       render_.separate();
       worst = std::max(worst, add_agent_health(*instance));
       found = true;

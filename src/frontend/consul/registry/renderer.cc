@@ -29,8 +29,25 @@ void visit_checks(const Record& record, VisitCheck visit) {
                             .stored = record.maintenance};
     visit({record.node, &record, check, {client::Health::kCritical}});
   }
-  for (const RecordCheck& check : record.checks) {
-    visit({record.node, &record, check, check.state()});
+  // Each check repeats the names and tags of its record, so 16 KiB could become many megabytes.
+  constexpr size_t kRepeatedBytesMax = 128 << 10;
+  size_t repeated = record.node.size() + record.service.size() + 2 * record.id.size();
+  for (const std::string_view tag : record.tags) repeated += tag.size() + 3;
+  size_t room = std::max<size_t>(kRepeatedBytesMax / std::max<size_t>(repeated, 1), 1);
+  if (record.checks.size() <= room) {
+    for (const RecordCheck& check : record.checks) {
+      visit({record.node, &record, check, check.state()});
+    }
+    return;
+  }
+  // The worst come first, so that those that are shown still give the right health.
+  using enum client::Health;
+  for (const client::Health health : {kCritical, kWarning, kPassing}) {
+    for (const RecordCheck& check : record.checks) {
+      if (room == 0 || check.state().health != health) continue;
+      --room;
+      visit({record.node, &record, check, check.state()});
+    }
   }
 }
 
