@@ -39,6 +39,8 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
             "Zone file: name of the zone, if the file does not state it");
   flags.add("--ignore-ttls", &options.file.ignore_ttls,
             "Zone file: serve its records with dns.ttl");
+  flags.add("--only-for", &options.file.only_for,
+            "Consul's export: write the keys only for the clients of consul, or only of redis");
   flags.add("--no-verify", &options.no_verify, "Do not compare source and target at the end");
   flags.add("--patience", &source.timeout, "How long the source or the target may be unavailable");
   flags.add("--scan", &options.redis.scan, "Redis: copy with SCAN and DUMP instead of PSYNC");
@@ -120,6 +122,10 @@ Status check_combination(const ImportOptions& options) {
   }
   if (is_url(options.source.location) && options.file.ignore_ttls) {
     return fail("--ignore-ttls is for a zone file");
+  }
+  if (const std::string& readers = options.file.only_for; !readers.empty()) {
+    if (is_url(options.source.location)) return fail("--only-for is for an export of Consul");
+    if (readers != "consul" && readers != "redis") return fail("--only-for takes consul or redis");
   }
   if (options.file.merge && options.replace) return fail("choose either --merge or --replace");
   if (!is_redis_url(options.source.location)) {

@@ -50,7 +50,7 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
   bool number_float(number_float_t, const string_t&) override { return other_value(); }
   bool binary(binary_t&) override { return other_value(); }
   bool number_unsigned(number_unsigned_t number) override {
-    entry_.has_flags |= is_in("flags") && number != 0;
+    if (is_in("flags")) entry_.flags = number;
     return other_value();
   }
   bool string(string_t& text) override {

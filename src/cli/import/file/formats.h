@@ -38,7 +38,7 @@ Result<std::vector<std::string>> read_manifest(Input& input);
 struct ConsulKey {
   std::string key;
   std::string value;
-  bool has_flags = false;
+  uint64_t flags = 0;
 };
 // What `consul kv export` prints.
 Status read_consul_export(Input& input, const std::function<Status(ConsulKey)>& visit);

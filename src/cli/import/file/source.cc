@@ -8,6 +8,7 @@
 
 #include "base/parse_number.h"
 #include "cli/import/etcd/source.h"
+#include "cli/import/file/consul_copy.h"
 #include "cli/import/file/files.h"
 #include "cli/import/file/loader.h"
 #include "cli/import/file/zone_copy.h"
@@ -19,6 +20,11 @@
 namespace kvorum::import {
 
 namespace {
+
+ConsulReaders readers_of(const FileOptions& options) {
+  if (options.only_for.empty()) return ConsulReaders::kAll;
+  return options.only_for == "consul" ? ConsulReaders::kConsul : ConsulReaders::kRedis;
+}
 
 class FileSource final : public Source {
  public:
@@ -53,22 +59,25 @@ class FileSource final : public Source {
       return fail("all databases of Redis are copied; omit --db");
     }
     progress.stop_unfinished();
-    db_ = target.db();
     Loader loader(target, report, has_commands_);
     ZoneCopy zone(review_, loader, report, options_.merge);
+    ConsulCopy consul(loader, report, readers_of(options_));
     const bool is_zone = files_.format == Format::kZone;
     Status status = target.check_database(last_db_);
     if (status && is_zone) status = zone.begin(target);
+    if (status && files_.format == Format::kConsul) status = consul.begin(target);
     if (status) status = loader.begin();
     loader_ = &loader;
     zone_ = &zone;
+    consul_ = &consul;
     if (status) status = read_all(progress);
     loader_ = nullptr;
     zone_ = nullptr;
+    consul_ = nullptr;
     if (status && is_zone) zone.add_soa_records();
     if (status) status = loader.finish(progress);
     if (!status) return status;
-    if (flagged_ > 0) cli::report(fmt::format("the flags of {} keys are not kept", flagged_));
+    consul.report_places();
     return is_zone ? zone.report_conflicts(target) : ok();
   }
 
@@ -159,10 +168,7 @@ class FileSource final : public Source {
     bool any = false;
     Status status = read_consul_export(input, [&](ConsulKey entry) {
       any |= entry.key.starts_with(prefix_);
-      if (loader_ != nullptr && entry.key.starts_with(prefix_)) {
-        flagged_ += entry.has_flags ? 1 : 0;
-        loader_->add_string(db_, std::move(entry.key), std::move(entry.value));
-      }
+      if (consul_ != nullptr && entry.key.starts_with(prefix_)) consul_->add(std::move(entry));
       return count_entry();
     });
     if (!status || any) return status;
@@ -220,15 +226,14 @@ class FileSource final : public Source {
   uint64_t commands_end_ = UINT64_MAX;  // in the last part
   dns::ZoneReview review_;
 
-  Loader* loader_ = nullptr;  // null during the check
-  ZoneCopy* zone_ = nullptr;  // likewise
+  Loader* loader_ = nullptr;      // null during the check
+  ZoneCopy* zone_ = nullptr;      // likewise
+  ConsulCopy* consul_ = nullptr;  // likewise
   Progress* progress_ = nullptr;
   Status stopped_;
-  uint64_t db_ = 0;
   uint64_t entries_ = 0;
   uint64_t all_bytes_ = 1;
   uint64_t earlier_bytes_ = 0;  // of the parts before the current one
-  uint64_t flagged_ = 0;
 };
 
 }  // namespace
@@ -248,6 +253,9 @@ Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
   }
   if (file_options.ignore_ttls && format != Format::kZone) {
     return fail("--ignore-ttls is for a zone file, and {} is none", path);
+  }
+  if (!file_options.only_for.empty() && format != Format::kConsul) {
+    return fail("--only-for is for an export of Consul, and {} is none", path);
   }
   if (!prefix.empty() && format != Format::kEtcd && format != Format::kConsul) {
     return fail("?prefix= is only for etcd and Consul");

@@ -13,6 +13,7 @@ struct FileOptions {
   bool merge = false;        // the target's other keys stay
   std::string origin;        // of a zone file
   bool ignore_ttls = false;  // of a zone file
+  std::string only_for;      // of Consul's export: "consul", "redis" or empty
   std::string spool_dir;
   // If set, the last part of an append-only file may be truncated. It is copied up to the offset.
   std::function<void(uint64_t offset)> cut_off;
