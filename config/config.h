@@ -153,6 +153,7 @@ struct Config {
     std::string prefix = "consul/";
     std::string datacenter = "dc1";
     std::string node_name = "kvorum";
+    std::string agent_name;  // empty: the host name
     bool shared_agent = false;
   } consul;
 

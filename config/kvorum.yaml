@@ -365,11 +365,16 @@ consul:
   #datacenter: "dc1"
 
   # Name of the common node in Consul's catalog. That node holds the instances that Redis clients
-  # and callers on the loopback address register. Use the same name on all members.
+  # register. Use the same name on all members.
   #node_name: "kvorum"
 
-  # Whether callers on other machines also register on the node consul.node_name. Otherwise each IP
-  # address gets its own node in the catalog. Turn it on behind a proxy.
+  # Name of this member's own node in Consul's catalog, on which its callers on the loopback address
+  # register. If empty, it is the host name. A member that advertises a loopback address uses the
+  # common node instead.
+  #agent_name: ""
+
+  # Whether all callers of the Consul port register on the node consul.node_name. Otherwise each
+  # machine gets its own node in the catalog. Turn it on behind a proxy.
   #shared_agent: false
 
 node:

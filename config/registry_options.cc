@@ -52,10 +52,14 @@ void add_consul(Rows& rows) {
       "Name of the datacenter that the Consul port reports.");
   add("consul.node_name", text(FIELD(consul.node_name)),
       "Name of the common node in Consul's catalog. That node holds the instances that Redis "
-      "clients and callers on the loopback address register. Use the same name on all members.");
+      "clients register. Use the same name on all members.");
+  add("consul.agent_name", text(FIELD(consul.agent_name)),
+      "Name of this member's own node in Consul's catalog, on which its callers on the loopback "
+      "address register. If empty, it is the host name. A member that advertises a loopback "
+      "address uses the common node instead.");
   add("consul.shared_agent", yes_no(FIELD(consul.shared_agent)),
-      "Whether callers on other machines also register on the node consul.node_name. Otherwise "
-      "each IP address gets its own node in the catalog. Turn it on behind a proxy.");
+      "Whether all callers of the Consul port register on the node consul.node_name. Otherwise "
+      "each machine gets its own node in the catalog. Turn it on behind a proxy.");
 }
 
 }  // namespace kvorum::config

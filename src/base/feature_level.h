@@ -121,6 +121,8 @@ class FeatureLevel {
   constexpr bool has_loop_channel() const { return number_ >= 11; }
   // A database may be a cache, whose keys the leader evicts.
   constexpr bool has_caches() const { return number_ >= 11; }
+  // Each member is the Consul agent of its machine, and the nodes of callers have host names.
+  constexpr bool has_agents() const { return number_ >= 11; }
 
  private:
   uint32_t number_ = 0;

@@ -1,72 +1,70 @@
 #include "checks/checker.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "base/compartment.h"
 #include "base/logger.h"
-#include "checks/registry.h"
 #include "checks/schedule.h"
+#include "checks/subjects.h"
 
 namespace kvorum::checks {
 
 namespace {
 
-constexpr std::chrono::milliseconds kLeaderTick{20};
-constexpr std::chrono::milliseconds kFollowerTick{100};
+constexpr std::chrono::milliseconds kBusyTick{20};
+constexpr std::chrono::milliseconds kIdleTick{100};
 constexpr std::chrono::milliseconds kDelayAfterError{500};
 constexpr std::chrono::seconds kDelayAfterRefusal{5};
 constexpr std::chrono::minutes kWarningPeriod{1};
 
-std::vector<client::Mirror::Source> sources_of(const Settings& settings) {
-  std::vector<client::Mirror::Source> sources;
-  for (const std::string& prefix : settings.prefixes) {
-    sources.push_back({prefix, client::kInstanceBytesMax, sources.empty()});
-  }
-  return sources;
-}
-
 }  // namespace
 
-// All that the checker knows ends with the term. It works in rounds, one at a time: take the
-// findings, hear from a majority, count the findings, write.
-class Checker::Term {
+// One duty, for as long as it lasts; all that the checker knows ends with it. It works in rounds,
+// one at a time: take the findings, hear from a majority, count the findings, write.
+class Checker::Shift final : private client::LiveRegistry::Consumer {
  public:
-  Term(Checker& checker, uint64_t number)
-      : node_(checker.node_),
-        number_(number),
+  Shift(Checker& checker, Duty duty, std::function<bool()> condition)
+      : lasts(std::move(condition)),
+        live_(checker.registry_),
         schedule_(checker.loop_, checker.settings_, checker.names_,
                   [this](std::string_view message) { warn(message); }),
-        registry_(checker.settings_.prefixes, clock_,
-                  checker.settings_.networks.empty() ? nullptr : &schedule_,
-                  fmt::format("term {} since {}", number, clock_.wall_ms())),
-        link_(checker.loop_, node_.access),
-        mirror_(checker.loop_, node_.access, sources_of(checker.settings_), registry_,
-                [this](const client::Error& error) { report("read", error); }) {}
+        subjects_(live_.registry(), clock_,
+                  checker.settings_.networks.empty() ? nullptr : &schedule_, std::move(duty)),
+        link_(checker.loop_, checker.node_.access) {
+    live_.add(*this);
+    if (live_.mirror().is_loaded()) subjects_.commit(true);
+  }
+  ~Shift() override { live_.remove(*this); }
 
-  bool lasts() const { return node_.leads_term() == number_; }
+  const std::function<bool()> lasts;
 
   void tick() {
     schedule_.tick();
-    if (in_round_ || !mirror_.is_ready() || clock_.monotonic() < rests_until_) return;
+    if (in_round_ || !live_.mirror().is_ready() || clock_.monotonic() < rests_until_) return;
+    subjects_.survey();
     findings_ = schedule_.take_findings();
     // Without work, the copy has all own writes, so good news can be counted at once.
     const auto failures =
         std::ranges::count(findings_, client::Health::kCritical, &Schedule::Finding::health);
-    if (failures == 0 && !registry_.has_work()) count(true);
-    if (findings_.empty() && !registry_.has_work()) return;
+    if (failures == 0 && !subjects_.has_work()) count(true);
+    if (findings_.empty() && !subjects_.has_work()) return;
     in_round_ = true;
-    mirror_.catch_up(client::Freshness::kLinearizable,
-                     [this](const auto& heard) { on_caught_up(heard && lasts()); });
+    live_.mirror().catch_up(client::Freshness::kLinearizable,
+                            [this, alive = std::weak_ptr(alive_)](const auto& heard) {
+                              if (!alive.expired()) on_caught_up(heard && lasts());
+                            });
   }
 
  private:
+  void clear() override { subjects_.clear(); }
+  void apply(const client::Change& change) override { subjects_.apply(change); }
+  void commit(bool loaded) override { subjects_.commit(loaded); }
+  void cannot_load(const client::Error& why) override { report("read", why); }
+
   void count(bool confirmed) {
     for (const Schedule::Finding& finding : findings_) {
       if (!schedule_.settle(finding, confirmed)) continue;
-      registry_.count(finding.id, {finding.health, finding.output});
+      subjects_.count(finding.id, {finding.health, finding.output});
     }
     findings_.clear();
   }
@@ -74,15 +72,17 @@ class Checker::Term {
   void on_caught_up(bool confirmed) {
     count(confirmed);
     in_round_ = false;
-    if (confirmed) write();
+    if (confirmed) return write();
+    // Instances could not report to this member either.
+    cut_off_at_ = clock_.monotonic();
   }
 
   void write() {
-    plans_ = registry_.take_plans(schedule_.last_stall());
-    const Fence& fence = registry_.fence();
+    plans_ = subjects_.take_plans(std::max(schedule_.last_stall(), cut_off_at_));
+    const Fence& fence = subjects_.fence();
     if (plans_.empty() && fence.seen == fence.wanted) return;
     in_round_ = true;
-    link_.eval(script_, {}, plan_arguments(fence, mirror_.revision(), plans_),
+    link_.eval(script_, {}, plan_arguments(fence, live_.mirror().revision(), plans_),
                [this](const auto& outcome) { on_written(outcome); });
   }
 
@@ -92,7 +92,7 @@ class Checker::Term {
       const bool executed = ran && (*outcome)->elements[i].integer == 1;
       const std::string error = ran ? (*outcome)->elements[i].text : "";
       if (!error.empty()) report("write", client::classify(error));
-      registry_.on_written(plans_[i].subject, executed,
+      subjects_.on_written(plans_[i].subject, executed,
                            error.empty() ? Monotonic(0) : kDelayAfterRefusal);
     }
     in_round_ = false;
@@ -115,53 +115,52 @@ class Checker::Term {
     }
   }
 
-  const Node& node_;
-  const uint64_t number_;
+  client::LiveRegistry& live_;
+  // The mirror may outlive the shift.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   const client::Script script_{plan_script()};
   SystemClock clock_;
   Schedule schedule_;
-  Registry registry_;
+  Subjects subjects_;
   client::LoginLink link_;
-  client::Mirror mirror_;
   bool in_round_ = false;
   std::vector<Schedule::Finding> findings_;
   std::vector<Plan> plans_;
   Monotonic rests_until_{0};
+  Monotonic cut_off_at_{0};
   std::map<std::string, Monotonic> warned_at_;
 };
 
-Checker::Checker(Settings settings, Node node)
-    : settings_(std::move(settings)),
+Checker::Checker(net::EventLoop& loop, client::LiveRegistry& registry, Settings settings, Node node)
+    : loop_(loop),
+      registry_(registry),
+      settings_(std::move(settings)),
       node_(std::move(node)),
-      names_(loop_),
-      timer_(loop_, [this] { tick(); }) {}
-
-Checker::~Checker() {
-  stop();
+      names_(loop),
+      timer_(loop, [this] { tick(); }) {
+  timer_.once(kBusyTick);
 }
 
-void Checker::start() {
-  timer_.once(kLeaderTick);
-  thread_ = start_thread([this] {
-    loop_.run();
-    term_.reset();
-  });
-  pthread_setname_np(thread_.native_handle(), "checks");
-}
-
-void Checker::stop() {
-  if (!thread_.joinable()) return;
-  loop_.stop();
-  thread_.join();
-}
+Checker::~Checker() = default;
 
 void Checker::tick() {
-  if (term_ && !term_->lasts()) term_.reset();
-  if (const uint64_t number = node_.leads_term(); !term_ && number != 0) {
-    term_ = std::make_unique<Term>(*this, number);
+  for (std::unique_ptr<Shift>* shift : {&as_leader_, &as_agent_}) {
+    if (*shift && !(*shift)->lasts()) shift->reset();
   }
-  if (term_) term_->tick();
-  timer_.once(term_ ? kLeaderTick : kFollowerTick);
+  // A shift must not begin in the middle of a transaction.
+  const bool may_begin = !registry_.is_changing();
+  if (const uint64_t term = node_.leads_term(); may_begin && !as_leader_ && term != 0) {
+    const std::string token = fmt::format("term {} since {}", term, SystemClock().wall_ms());
+    as_leader_ = std::make_unique<Shift>(*this, Duty{std::nullopt, token},
+                                         [this, term] { return node_.leads_term() == term; });
+  }
+  if (const std::string name = node_.agent_of(); may_begin && !as_agent_ && !name.empty()) {
+    as_agent_ = std::make_unique<Shift>(*this, Duty{name},
+                                        [this, name] { return node_.agent_of() == name; });
+  }
+  if (as_leader_) as_leader_->tick();
+  if (as_agent_) as_agent_->tick();
+  timer_.once(as_leader_ || as_agent_ ? kBusyTick : kIdleTick);
 }
 
 }  // namespace kvorum::checks

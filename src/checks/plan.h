@@ -40,6 +40,7 @@ struct Plan {
 };
 
 // The key that names the checker which may write. An empty value stands for a missing key.
+// An agent is the only checker of its records, and has no key.
 struct Fence {
   std::string key;
   std::string seen;

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "checks/prober.h"
-#include "checks/registry.h"
+#include "checks/subjects.h"
 
 namespace kvorum::checks {
 

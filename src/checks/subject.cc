@@ -10,6 +10,7 @@ using client::Change;
 using client::Check;
 using client::CheckState;
 using client::Health;
+using client::Record;
 
 namespace {
 
@@ -41,18 +42,21 @@ std::string Subject::Name::key_of(std::string_view leaf) const {
 
 // Following the keys
 
-void Subject::change_instance(const Change& change) {
-  const auto holder = std::ranges::find(holders_, change.item, &Holder::item);
-  if (change.kind == Change::Kind::kRemove || change.withheld) {
-    if (holder != holders_.end()) holders_.erase(holder);
-  } else if (holder == holders_.end()) {
-    holders_.push_back({change.item, change.value, change.is_member});
-  } else if (holder->value == change.value) {
-    return;
+void Subject::add(const Record& record, uint64_t revision) {
+  const auto same = std::ranges::find_if(holders_, [&](const Record* each) {
+    return each->key == record.key && each->element() == record.element();
+  });
+  if (same == holders_.end()) {
+    holders_.push_back(&record);
   } else {
-    holder->value = change.value;
+    *same = &record;
   }
-  define_checks(change.created != 0 ? change.created : change.revision);
+  define_checks(revision);
+}
+
+void Subject::remove(const Record& record, uint64_t revision) {
+  if (std::erase(holders_, &record) == 0) return;
+  define_checks(revision);
   if (!holders_.empty()) return;
   wanted_failure_.clear();
   for (auto& [id, leaf] : leaves_) {
@@ -65,7 +69,7 @@ void Subject::change_instance(const Change& change) {
 void Subject::define_checks(uint64_t revision) {
   std::set<const Leaf*> defined;
   for (size_t holder = 0; holder < holders_.size(); ++holder) {
-    client::InstanceDetails details = client::InstanceDetails::of(holders_[holder].value);
+    client::InstanceDetails details = client::InstanceDetails::of(holders_[holder]->value);
     for (Check& check : details.checks) {
       Leaf& leaf = leaves_[client::leaf_of(check)];
       if (defined.insert(&leaf).second) define(leaf, std::move(check), holder, revision);
@@ -84,9 +88,12 @@ void Subject::define(Leaf& leaf, Check check, size_t holder, uint64_t revision) 
   Definition& own = *leaf.check;
   own.if_missing = CheckState::of(check, std::nullopt).health;
   own.holder = holder;
-  own.deregister_after = std::chrono::milliseconds(check.deregister_after_ms);
-  if (!check.is_probe()) return;
-  const auto endpoint = client::parse_endpoint(holders_[holder].value).value_or(client::Endpoint{});
+  const bool is_judged = context_.judges(*holders_[holder]);
+  own.deregister_after = std::chrono::milliseconds(is_judged ? check.deregister_after_ms : 0);
+  if (!is_judged && own.probe) context_.unschedule(*std::exchange(own.probe, nullptr));
+  if (!is_judged || !check.is_probe()) return;
+  const auto endpoint =
+      client::parse_endpoint(holders_[holder]->value).value_or(client::Endpoint{});
   if (own.probe && own.probe->check == check && own.probe->endpoint == endpoint) return;
   if (own.probe) context_.unschedule(*own.probe);
   own.probe = std::make_unique<Probe>(Probe{std::move(check), endpoint, 0, !context_.is_loading()});
@@ -135,6 +142,7 @@ void Subject::change_state(std::string_view id, const Change& change) {
 }
 
 void Subject::note_failure(std::string_view output) {
+  if (!context_.keeps_tidy()) return;
   wanted_failure_ = fmt::format("{} {}", context_.clock().wall_ms(), output);
 }
 
@@ -160,12 +168,8 @@ void Subject::count(Probe& probe, const CheckState& result) {
   if (*verdict == Health::kCritical) note_failure(result.output);
 }
 
-bool Subject::is_judged() const {
-  return std::ranges::any_of(leaves_, [this](const auto& each) {
-    const Leaf& leaf = each.second;
-    if (leaf.probe() != nullptr) return context_.runs_probes();
-    return leaf.check && leaf.check->deregister_after != Monotonic(0);
-  });
+bool Subject::has_probes() const {
+  return std::ranges::any_of(leaves_, [](const auto& each) { return each.second.probe(); });
 }
 
 // Writing
@@ -173,7 +177,7 @@ bool Subject::is_judged() const {
 Monotonic Subject::removal_at(const Name& name, std::string_view id, const Leaf& leaf) const {
   if (!leaf.state) return kNever;
   if (leaf.state->is_stale) return kAtOnce;
-  if (leaf.check) return kNever;
+  if (leaf.check || !context_.keeps_tidy()) return kNever;
   if (!id.starts_with('_')) return leaf.since + kStateLingers;
   if (!holders_.empty() || leaf.state->was_offered) return kNever;
   if (id != client::kMaintenanceLeaf) return leaf.since + kStateLingers;
@@ -204,17 +208,17 @@ Plan Subject::plan(const Name& name, Monotonic last_stall) {
   using enum Step::Kind;
   const Monotonic now = context_.clock().monotonic();
   Plan plan{fmt::format("{}{}", name.prefix, name.path)};
-  const Holder* doomed = nullptr;
+  const Record* doomed = nullptr;
   for (auto& [id, leaf] : leaves_) {
     const std::string key = name.key_of(id);
     if (leaf.probe() != nullptr && !leaf.probe()->wanted.empty()) {
       plan.writes.push_back({kSet, key, {}, leaf.probe()->wanted});
     } else if (removal_at(name, id, leaf) <= now) {
-      // Strings without checks are not kept here, so only the store knows whether one exists.
+      // The registry lacks keys that are no instances, so only the store knows whether one exists.
       leaf.state->was_offered = id.starts_with('_') && !leaf.state->is_stale;
       plan.writes.push_back({leaf.state->was_offered ? kDeleteOrphan : kDelete, key, plan.subject});
     } else if (deregistration_at(name, leaf, last_stall) <= now) {
-      doomed = &holders_[leaf.check->holder];
+      doomed = holders_[leaf.check->holder];
     } else {
       continue;
     }
@@ -230,11 +234,11 @@ Plan Subject::plan(const Name& name, Monotonic last_stall) {
 
 void Subject::require_same_instance(const Name& name, Plan& plan) const {
   using enum Step::Kind;
-  for (const Holder& holder : holders_) {
-    const auto& [key, element] = holder.item;
-    const Step::Kind kind = holder.is_member ? kHasMember : element ? kHasField : kHasValue;
-    plan.conditions.push_back(
-        {kind, key, element.value_or(""), holder.is_member ? "" : holder.value});
+  constexpr Step::Kind kOfHolder[] = {kHasValue, kHasField, kHasMember};
+  for (const Record* holder : holders_) {
+    const Step::Kind kind = kOfHolder[static_cast<size_t>(holder->holder)];
+    plan.conditions.push_back({kind, std::string(holder->key), std::string(holder->element()),
+                               kind == kHasMember ? "" : holder->value});
   }
   if (!holders_.empty()) return;
   plan.conditions.push_back({kIsUnchanged, plan.subject});
@@ -244,11 +248,11 @@ void Subject::require_same_instance(const Name& name, Plan& plan) const {
                              std::string(name.path.substr(slash + 1))});
 }
 
-void Subject::deregister(const Name& name, const Holder& holder, Plan& plan) const {
+void Subject::deregister(const Name& name, const Record& holder, Plan& plan) const {
   using enum Step::Kind;
-  const auto& [key, element] = holder.item;
-  const Step::Kind kind = holder.is_member ? kDeleteMember : element ? kDeleteField : kDelete;
-  plan.writes.push_back({kind, key, element.value_or("")});
+  constexpr Step::Kind kOfHolder[] = {kDelete, kDeleteField, kDeleteMember};
+  plan.writes.push_back({kOfHolder[static_cast<size_t>(holder.holder)], std::string(holder.key),
+                         std::string(holder.element())});
   if (holders_.size() > 1) return;
   for (const auto& [id, leaf] : leaves_) {
     if (id != client::kMaintenanceLeaf) plan.writes.push_back({kDelete, name.key_of(id)});

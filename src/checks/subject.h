@@ -11,8 +11,7 @@
 
 #include "checks/plan.h"
 #include "client/change.h"
-#include "client/health.h"
-#include "client/instance.h"
+#include "client/registry/record.h"
 
 namespace kvorum::checks {
 
@@ -36,7 +35,10 @@ class Subject {
     virtual ~Context() = default;
     virtual const Clock& clock() const = 0;
     virtual bool is_loading() const = 0;
-    virtual bool runs_probes() const = 0;
+    // Whether this checker probes and deregisters the record.
+    virtual bool judges(const client::Record& record) const = 0;
+    // Whether it notes failures, and removes the states of former checks.
+    virtual bool keeps_tidy() const = 0;
     // Sets the id to 0.
     virtual void unschedule(Probe& probe) = 0;
   };
@@ -50,8 +52,10 @@ class Subject {
 
   explicit Subject(Context& context) : context_(context) {}
 
-  // Both take kSet and kRemove.
-  void change_instance(const client::Change& change);
+  // It replaces the record of the same key and element. New checks date from `revision`.
+  void add(const client::Record& record, uint64_t revision);
+  void remove(const client::Record& record, uint64_t revision);
+  // Takes kSet and kRemove.
   void change_state(std::string_view leaf, const client::Change& change);
   void for_each_unscheduled(FunctionRef<void(Probe&, bool at_once)> visit);
   void count(Probe& probe, const client::CheckState& result);
@@ -61,19 +65,9 @@ class Subject {
   Plan plan(const Name& name, Monotonic last_stall);
   void on_plan_failed();
 
-  bool is_empty() const { return holders_.empty() && leaves_.empty(); }
-  // Whether a checker may write about it from its own observations.
-  bool is_judged() const;
+  bool has_probes() const;
 
  private:
-  // A string, field or member under this name. There are several only by accident, or while a
-  // member of a set is being replaced.
-  struct Holder {
-    client::Item item;
-    std::string value;
-    bool is_member = false;
-  };
-
   struct Definition {
     client::Check::Kind kind;
     client::Health if_missing;
@@ -109,10 +103,11 @@ class Subject {
   Monotonic removal_at(const Name& name, std::string_view id, const Leaf& leaf) const;
   Monotonic deregistration_at(const Name& name, const Leaf& leaf, Monotonic last_stall) const;
   void require_same_instance(const Name& name, Plan& plan) const;
-  void deregister(const Name& name, const Holder& holder, Plan& plan) const;
+  void deregister(const Name& name, const client::Record& holder, Plan& plan) const;
 
   Context& context_;
-  std::vector<Holder> holders_;
+  // There are several only by accident, or while a member of a set is being replaced.
+  std::vector<const client::Record*> holders_;
   std::map<std::string, Leaf, std::less<>> leaves_;
   std::string wanted_failure_;
 };

@@ -1,6 +1,6 @@
 find_package(nlohmann_json REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc registry/*.cc)
 kvorum_module(kvorum_client
   SOURCES ${sources}
   DEPENDS kvorum_base kvorum_resp kvorum_net PkgConfig::LIBSSL PkgConfig::LIBCRYPTO

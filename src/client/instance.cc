@@ -37,14 +37,6 @@ bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-std::string ascii_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
 bool is_address_of(int family, const std::string& host) {
   in6_addr bytes{};
   return host.find('\0') == std::string::npos && inet_pton(family, host.c_str(), &bytes) == 1;
@@ -150,6 +142,14 @@ bool is_nested_setting(std::string_view path, const Endpoint& endpoint) {
 }
 
 }  // namespace
+
+std::string ascii_lower(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return lower;
+}
 
 std::string Endpoint::text() const {
   if (port == 0) return host;

@@ -25,6 +25,7 @@
 #include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
+#include "node/ports/registry_thread.h"
 #include "node/process.h"
 #include "node/process_signals.h"
 #include "node/raft_settings.h"
@@ -421,9 +422,7 @@ Status Node::run(bool handle_signals) {
   look_after_disk();
   raft_->post(replica::RaftStage::Tick{});
   if (http_) http_->start();
-  if (dns_) dns_->start();
-  if (consul_) consul_->start();
-  if (checker_) checker_->start();
+  if (registry_thread_) registry_thread_->start();
   control_.run();
   shut_down();
   if (handle_signals && begins_again()) exit_on_stop_signals();
@@ -539,9 +538,10 @@ void Node::shut_down() {
   disk_timer_.reset();
   look_timer_.reset();
   if (http_) http_->stop();
-  if (dns_) dns_->stop();
-  if (consul_) consul_->stop();
-  if (checker_) checker_->stop();
+  if (registry_thread_) registry_thread_->stop();
+  if (dns_) dns_->close();
+  if (consul_) consul_->close();
+  checker_.reset();
   listeners_.clear();
   early_sockets_.clear();
   if (preparation_) preparation_->cancel();

@@ -55,6 +55,7 @@ namespace kvorum::server {
 class AuditLog;
 class ConsulPort;
 class DnsPort;
+class RegistryThread;
 class HttpPort;
 class SentinelPort;
 class TopologyTracker;
@@ -101,6 +102,7 @@ class Node {
   Result<StoredState> open_stored();
   Status open_storage();
   Status open_http();
+  RegistryThread& registry_thread();
   Status open_dns();
   Status open_consul();
   Status open_checker();
@@ -192,9 +194,10 @@ class Node {
   std::unique_ptr<NodeServices> services_;
   std::unique_ptr<AuditLog> audit_;  // null without audit.file
   std::unique_ptr<TopologyTracker> topology_;
-  std::unique_ptr<HttpPort> http_;      // null without http.port
-  std::unique_ptr<DnsPort> dns_;        // null without dns.port
-  std::unique_ptr<ConsulPort> consul_;  // null without consul.port
+  std::unique_ptr<HttpPort> http_;                   // null without http.port
+  std::unique_ptr<RegistryThread> registry_thread_;  // null without the next three
+  std::unique_ptr<DnsPort> dns_;                     // null without dns.port
+  std::unique_ptr<ConsulPort> consul_;               // null without consul.port
   // Null without services.check_networks and consul.port.
   std::unique_ptr<checks::Checker> checker_;
 

@@ -14,6 +14,7 @@
 #include "node/ports/dns_port.h"
 #include "node/ports/http_port.h"
 #include "node/ports/registry_access.h"
+#include "node/ports/registry_thread.h"
 
 namespace kvorum::server {
 
@@ -68,17 +69,22 @@ Status Node::open_listeners() {
   return ok();
 }
 
+RegistryThread& Node::registry_thread() {
+  if (!registry_thread_) registry_thread_ = std::make_unique<RegistryThread>(*services_);
+  return *registry_thread_;
+}
+
 Status Node::open_dns() {
   if (config_.dns.port == 0) return ok();
   dns_ = std::make_unique<DnsPort>(*services_);
-  Status listening = dns_->listen();
+  Status listening = dns_->listen(registry_thread());
   if (listening && http_) http_->report(dns_->counters());
   return listening;
 }
 
 Status Node::open_consul() {
   if (config_.consul.port == 0) return ok();
-  consul_ = std::make_unique<ConsulPort>(*services_, certificates_);
+  consul_ = std::make_unique<ConsulPort>(*services_, registry_thread(), certificates_);
   return consul_->listen();
 }
 
@@ -88,8 +94,11 @@ Status Node::open_checker() {
   if (!settings) return tl::unexpected(settings.error());
   settings->probes_max = room_for_probes(config_);
   checks::Checker::Node node{registry_access(*services_, "checks"),
-                             [&state = services_->state] { return state.leads_term.load(); }};
-  checker_ = std::make_unique<checks::Checker>(std::move(*settings), std::move(node));
+                             [&state = services_->state] { return state.leads_term.load(); },
+                             [] { return std::string(); }};
+  checker_ =
+      std::make_unique<checks::Checker>(registry_thread().loop(), registry_thread().registry(),
+                                        std::move(*settings), std::move(node));
   return ok();
 }
 

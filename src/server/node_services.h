@@ -27,6 +27,10 @@ namespace kvorum::command {
 struct AuditRecord;
 }  // namespace kvorum::command
 
+namespace kvorum::net {
+class Socket;
+}  // namespace kvorum::net
+
 namespace kvorum::replica {
 class ArchiveFeed;
 class BackupWriter;
@@ -83,6 +87,8 @@ struct NodeServices {
   // Any thread; never waits for the disk. Empty without an audit log.
   std::function<void(command::AuditRecord)> audit{};
   bool audits_keys = false;
+  // Any thread. Passes a connection on to the Consul port. Empty without that port.
+  std::function<void(net::Socket&&)> serve_consul{};
 
   // Any thread. Never null once the loops run.
   std::shared_ptr<const Topology> topology() const { return latest_topology.load(); }

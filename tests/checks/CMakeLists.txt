@@ -1,4 +1,5 @@
-kvorum_test(checks_test SOURCES registry_test.cc schedule_test.cc target_test.cc DEPENDS kvorum_checks)
+kvorum_test(checks_test SOURCES subjects_test.cc schedule_test.cc target_test.cc
+  DEPENDS kvorum_checks)
 if(NOT TARGET kvorum)
   return()
 endif()

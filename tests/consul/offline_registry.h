@@ -1,4 +1,4 @@
-// OfflineRegistry: plans updates and applies them to an index, without a node or a socket.
+// OfflineRegistry: plans updates and applies them to a registry, without a node or a socket.
 #pragma once
 
 #include "frontend/consul/registry/updates.h"
@@ -9,7 +9,7 @@ struct OfflineRegistry {
   OfflineRegistry() { config.services.check_networks = {"127.0.0.0/8"}; }
 
   Caller caller(const std::string& host) const {
-    return {index, rights, {host + ":1", "", host == "127.0.0.1"}};
+    return {index, config, rights, {host + ":1", "", host == "127.0.0.1"}};
   }
 
   void set(const std::string& key, const std::string& value) {
@@ -43,8 +43,7 @@ struct OfflineRegistry {
   }
 
   Config config;
-  Waits waits;
-  Index index{config, waits};
+  client::Registry index{{config.services.prefix, InstanceRule::kAuto, config.consul.node_name}};
   Rights rights{.reads_all = true};
   uint64_t revision = 0;
 };

@@ -182,9 +182,10 @@ class Querying(Case):
         register(self.agent, "db", "b", Tags=["x"], Port=81)
         register(self.agent, "db", "c", Check={**PASSING, "Status": "warning"})
         self.assertEqual([check["ServiceID"] for check in warnings.result().json], ["c"])
-        self.assertEqual([self.agent.get(path).index for path in paths[:2]], before)
+        self.assertEqual(self.agent.get(WEB).index, before[0])
+        self.assertGreater(services.result().index, before[1])
         put(self.agent, "/v1/agent/service/deregister/a")
-        self.assertEqual((web.result().json, services.result().json), ([], {"db": ["x"]}))
+        self.assertEqual(web.result().json, [])
         self.assertGreater(self.agent.get(WEB).index, before[0])
 
     def test_maintenance_of_the_node_reaches_its_services(self):

@@ -14,7 +14,7 @@ struct RemoteCallers : ::testing::Test, OfflineRegistry {
   std::string passing_hosts() const {
     std::string hosts;
     for (const Record* instance : index.instances_of("web")) {
-      if (instance->is_passing()) hosts += instance->address;
+      if (index.health_of(*instance) == client::Health::kPassing) hosts += instance->address;
     }
     return hosts;
   }

@@ -16,7 +16,7 @@ void render_all(const OfflineRegistry& registry, std::string_view expression) {
   const Result<Filter> filter = Filter::parse(expression, Shape::kHealthEntry);
   const Caller caller = registry.caller(kHost);
   for (const Record* record : registry.index.under("")) {
-    if (record->is_node()) continue;
+    if (!record->is_instance()) continue;
     Renderer renderer(caller, "127.0.0.1");
     renderer.health_entry(*record);
     std::string indented;

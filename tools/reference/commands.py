@@ -9,8 +9,8 @@ from program import replies
 # The commands that Redis lacks, besides the subcommands of RAFT. The command table does not mark
 # them, so tests/docs/generated_test.py checks this list against Redis.
 OWN = {
-    "CHECKALL", "CLIENT CONSISTENCY", "DELALL", "DELIFEQ", "FETCH", "FETCHALL", "RENEW",
-    "SCRIPT CACHE", "SCRIPT SHOW",
+    "CHECKALL", "CLIENT CONSISTENCY", "CLIENT CONSUL", "DELALL", "DELIFEQ", "FETCH", "FETCHALL",
+    "RENEW", "SCRIPT CACHE", "SCRIPT SHOW",
 }
 GROUP_TITLES = {
     "generic": "Keys",

@@ -8,8 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/instance_details.h"
-#include "client/mirror.h"
+#include "client/registry/live_registry.h"
 #include "config/config.h"
 #include "frontend/consul/backend.h"
 #include "frontend/consul/waits.h"
@@ -60,16 +59,16 @@ struct Context {
   Logins& logins;
   Waits& waits;
   client::LoginLink& own_link;  // as services.user
-  // These are set before the thread starts.
+  client::Registry& registry;
+  // These are set before the loop runs.
   client::Mirror* mirror = nullptr;
   const NodeHealth* node_health = nullptr;
   std::vector<Route> routes{};
 };
 
 // It gets the changes of all parts' sources. Queries wake after all parts have committed.
-class Part : public client::Mirror::Copy {
+class Part : public client::LiveRegistry::Consumer {
  public:
-  virtual std::vector<client::Mirror::Source> sources() const = 0;
   virtual std::vector<Route> routes() = 0;
 };
 

@@ -1,10 +1,7 @@
 #include "frontend/consul/service.h"
 
-#include <pthread.h>
-
 #include <utility>
 
-#include "base/compartment.h"
 #include "frontend/consul/exchange.h"
 #include "frontend/consul/kv/kv_part.h"
 #include "frontend/consul/kv/session_part.h"
@@ -38,10 +35,12 @@ class ConsulConnection final : public net::HttpHandler {
 
 }  // namespace
 
-Service::Service(Backend& backend, const Config& config, net::HttpOptions options)
-    : logins_(loop_, backend),
+Service::Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& backend,
+                 const Config& config, net::HttpOptions options)
+    : loop_(loop),
+      logins_(loop_, backend),
       own_link_(loop_, backend.own_access()),
-      context_{config, backend, loop_, logins_, waits_, own_link_},
+      context_{config, backend, loop_, logins_, waits_, own_link_, registry.registry()},
       server_(loop_, std::move(options), [this](net::HttpConnection& connection) {
         return std::make_shared<ConsulConnection>(context_, connection);
       }) {
@@ -49,33 +48,27 @@ Service::Service(Backend& backend, const Config& config, net::HttpOptions option
   parts_.push_back(registry::make_part(context_));
   parts_.push_back(make_kv_part(context_));
   parts_.push_back(make_session_part(context_));  // after the registry
-  std::vector<client::Mirror::Source> sources;
   for (const auto& part : parts_) {
     std::ranges::move(part->routes(), std::back_inserter(context_.routes));
-    std::ranges::move(part->sources(), std::back_inserter(sources));
   }
-  const auto warn = [&backend, &config](const client::Error& why) {
-    backend.end_loading();
-    backend.warn(fmt::format(
-        "the Consul port answers 500 until services.user '{}' can read the keys {}* and {}*: {}",
-        config.services.user, config.services.prefix, config.consul.prefix, why.message));
-  };
-  context_.mirror = &mirror_.emplace(loop_, backend.own_access(), std::move(sources),
-                                     static_cast<Copy&>(*this), warn);
+  registry.add(*this);
+  context_.mirror = &registry.mirror();
   loop_.host(*this);
   timer_.every(std::chrono::milliseconds(250));
 }
 
-void Service::start() {
-  thread_ = start_thread([this] { loop_.run(); });
-  pthread_setname_np(thread_.native_handle(), "consul");
+std::vector<client::Mirror::Source> Service::sources() const {
+  std::vector<client::Mirror::Source> all;
+  for (const auto& part : parts_) std::ranges::move(part->sources(), std::back_inserter(all));
+  return all;
 }
 
-void Service::stop() {
-  if (!thread_.joinable()) return;
-  loop_.stop();
-  thread_.join();
-  server_.close();
+void Service::cannot_load(const client::Error& why) {
+  const Config& config = context_.config;
+  context_.backend.end_loading();
+  context_.backend.warn(fmt::format(
+      "the Consul port answers 500 until services.user '{}' can read the keys {}* and {}*: {}",
+      config.services.user, config.services.prefix, config.consul.prefix, why.message));
 }
 
 bool Service::drain() {
@@ -108,7 +101,7 @@ void Service::commit(bool loaded) {
 void Service::wake_some() {
   constexpr std::chrono::milliseconds kTurnTime{5};
   // Queries woken during a backlog would all run at once when it ends, so leave them to commit().
-  if (mirror_->is_loaded() && !mirror_->is_ready() && !isolated_) return;
+  if (context_.mirror->is_loaded() && !context_.mirror->is_ready() && !isolated_) return;
   const SystemClock clock;
   const Monotonic end = clock.monotonic() + kTurnTime;
   while (waits_.wake_next()) {

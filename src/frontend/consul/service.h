@@ -1,10 +1,9 @@
-// Service: the Consul port, with the thread and event loop that own everything else in this module.
+// Service: the Consul port, which owns everything else in this module. It runs on the registry's
+// event loop. Create it before that loop runs, and destroy it after its last run.
 #pragma once
 
 #include <functional>
 #include <memory>
-#include <optional>
-#include <thread>
 #include <vector>
 
 #include "base/mailbox.h"
@@ -14,27 +13,27 @@
 
 namespace kvorum::consul {
 
-class Service final : private Stage, private client::Mirror::Copy {
+class Service final : private Stage, private client::LiveRegistry::Consumer {
  public:
   using Task = std::function<void()>;
 
   // `config` must outlive the service.
-  Service(Backend& backend, const Config& config, net::HttpOptions options);
-  ~Service() override { stop(); }
+  // It must be the last consumer of `registry` that has sources.
+  Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& backend,
+          const Config& config, net::HttpOptions options);
 
-  // Before start().
   Status listen(const net::Address& address) { return server_.listen(address); }
-  void start();
-  // Joins the thread and closes the port. Later tasks are not run.
-  void stop();
+  // After the loop's last run.
+  void close() { server_.close(); }
 
-  net::EventLoop& loop() { return loop_; }
   net::MemoryHolders& connections() { return server_; }
   // Runs `task` on the port's thread. Any thread; at most one for each login.
   void post(Task task) { mailbox_.post(std::move(task)); }
 
  private:
   bool drain() override;
+  std::vector<client::Mirror::Source> sources() const override;
+  void cannot_load(const client::Error& why) override;
   void clear() override;
   void apply(const client::Change& change) override;
   void commit(bool loaded) override;
@@ -42,19 +41,17 @@ class Service final : private Stage, private client::Mirror::Copy {
   void wake_some();
   void notice_isolation();
 
-  net::EventLoop loop_;
+  net::EventLoop& loop_;
   Mailbox<Task> mailbox_{kUnboundedMailbox, loop_.waker()};
   Logins logins_;
   Waits waits_;
   client::LoginLink own_link_;
   Context context_;
   std::vector<std::unique_ptr<Part>> parts_;
-  std::optional<client::Mirror> mirror_;
   net::HttpServer server_;
   net::Timer timer_{loop_, [this] { notice_isolation(); }};
   net::Timer wake_timer_{loop_, [this] { wake_some(); }};
   bool isolated_ = false;
-  std::thread thread_;
 };
 
 }  // namespace kvorum::consul

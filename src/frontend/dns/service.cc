@@ -1,8 +1,5 @@
 #include "frontend/dns/service.h"
 
-#include <pthread.h>
-
-#include "base/compartment.h"
 #include "frontend/dns/knot.h"
 
 namespace kvorum::dns {
@@ -16,9 +13,10 @@ constexpr size_t kDeferredMax = 4096;
 
 }  // namespace
 
-Service::Service(Backend& backend, Settings settings)
+Service::Service(net::EventLoop& loop, Backend& backend, Settings settings)
     : backend_(backend),
       settings_(std::move(settings)),
+      loop_(loop),
       live_(loop_, settings_, backend, [this] { retry_deferred(); }),
       updater_(loop_, settings_, backend, live_),
       steps_(settings_, backend),
@@ -33,13 +31,10 @@ Service::Service(Backend& backend, Settings settings)
 }
 
 Service::~Service() {
-  stop();
+  close();
 }
 
-void Service::stop() {
-  if (!thread_.joinable()) return;
-  loop_.stop();
-  thread_.join();
+void Service::close() {
   tcp_.close_all();
   deferred_.clear();
   listeners_.clear();
@@ -57,11 +52,6 @@ Status Service::listen(const net::Address& address) {
   sockets_.emplace_back(loop_, std::move(*socket),
                         [this](auto& from, auto batch) { this->receive(from, batch); });
   return ok();
-}
-
-void Service::start() {
-  thread_ = start_thread([this] { loop_.run(); });
-  pthread_setname_np(thread_.native_handle(), "dns");
 }
 
 Catalog* Service::usable_catalog(Monotonic now) {

@@ -1,10 +1,10 @@
-// Service: the DNS port, with the thread and event loop that own everything else in this module.
+// Service: the DNS port, which owns everything else in this module. It runs on the registry's event
+// loop. Create it before that loop runs, and destroy it after its last run.
 #pragma once
 
 #include <list>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "frontend/dns/live_catalog.h"
@@ -18,16 +18,14 @@ namespace kvorum::dns {
 
 class Service {
  public:
-  Service(Backend& backend, Settings settings);
+  Service(net::EventLoop& loop, Backend& backend, Settings settings);
   ~Service();
 
-  // Opens UDP and TCP. Before start().
+  // Opens UDP and TCP.
   Status listen(const net::Address& address);
-  void start();
-  // Joins the thread and closes the port.
-  void stop();
+  // After the loop's last run.
+  void close();
 
-  net::EventLoop& loop() { return loop_; }
   net::MemoryHolders& connections() { return tcp_; }
   std::shared_ptr<const Counters> counters() const { return responder_.counters(); }
 
@@ -54,7 +52,7 @@ class Service {
   Backend& backend_;
   const Settings settings_;
   SystemClock clock_;
-  net::EventLoop loop_;
+  net::EventLoop& loop_;
   LiveCatalog live_;
   Updater updater_;
   SerialSteps steps_;
@@ -71,7 +69,6 @@ class Service {
   uint32_t kernel_drops_ = 0;
   uint64_t logged_limited_ = 0;
   uint64_t logged_overload_ = 0;
-  std::thread thread_;
 };
 
 }  // namespace kvorum::dns

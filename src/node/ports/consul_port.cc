@@ -9,6 +9,7 @@
 #include "node/ports/listening.h"
 #include "node/ports/port_memory.h"
 #include "node/ports/registry_access.h"
+#include "node/ports/registry_thread.h"
 #include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 #include "server/topology/topology.h"
@@ -35,19 +36,19 @@ consul::Rights rights_of(const std::shared_ptr<const Account>& account) {
 
 }  // namespace
 
-ConsulPort::ConsulPort(NodeServices& node, const Certificates& certificates)
+ConsulPort::ConsulPort(NodeServices& node, RegistryThread& thread, const Certificates& certificates)
     : node_(node), config_(node.settings.snapshot()) {
   net::HttpOptions options;
   options.connections_max = config_->consul.max_connections;
   options.describe_error = consul::describe_http_error;
   if (config_->consul.tls) options.tls = [&certificates] { return certificates.for_http(); };
-  service_ =
-      std::make_unique<consul::Service>(static_cast<Backend&>(*this), *config_, std::move(options));
-  memory_ = std::make_unique<PortMemory>(node, "Consul", service_->loop(), service_->connections());
+  service_ = std::make_unique<consul::Service>(
+      thread.loop(), thread.registry(), static_cast<Backend&>(*this), *config_, std::move(options));
+  memory_ = std::make_unique<PortMemory>(node, "Consul", thread.loop(), service_->connections());
 }
 
 ConsulPort::~ConsulPort() {
-  stop();
+  close();
 }
 
 Status ConsulPort::listen() {
@@ -65,12 +66,8 @@ Status ConsulPort::listen() {
   return ok();
 }
 
-void ConsulPort::start() {
-  service_->start();
-}
-
-void ConsulPort::stop() {
-  service_->stop();
+void ConsulPort::close() {
+  service_->close();
 }
 
 client::LocalAccess ConsulPort::own_access() {

@@ -1,5 +1,5 @@
 // ConsulPort: connects src/frontend/consul to this node. The control loop calls its public
-// functions, and the port's thread calls the others.
+// functions, and the registry's thread calls the others.
 #pragma once
 
 #include <memory>
@@ -15,16 +15,17 @@ namespace kvorum::server {
 
 class Certificates;
 class PortMemory;
+class RegistryThread;
 struct NodeServices;
 
 class ConsulPort final : private consul::Backend {
  public:
-  ConsulPort(NodeServices& node, const Certificates& certificates);
+  ConsulPort(NodeServices& node, RegistryThread& thread, const Certificates& certificates);
   ~ConsulPort() override;
 
   Status listen();
-  void start();
-  void stop();
+  // After the thread has stopped.
+  void close();
 
  private:
   client::LocalAccess own_access() override;

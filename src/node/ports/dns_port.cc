@@ -7,6 +7,7 @@
 #include "frontend/dns/service.h"
 #include "node/ports/listening.h"
 #include "node/ports/port_memory.h"
+#include "node/ports/registry_thread.h"
 #include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 
@@ -19,15 +20,16 @@ uint32_t DnsPort::descriptors(const Config& config) {
 DnsPort::DnsPort(NodeServices& node) : node_(node), options_(node.settings.snapshot()->dns) {}
 
 DnsPort::~DnsPort() {
-  stop();
+  close();
 }
 
-Status DnsPort::listen() {
+Status DnsPort::listen(RegistryThread& thread) {
   node_.state.dns_loading.store(true);
   Result<dns::Settings> settings = dns::Settings::from(*node_.settings.snapshot());
   if (!settings) return tl::unexpected(settings.error());
-  service_ = std::make_unique<dns::Service>(static_cast<Backend&>(*this), std::move(*settings));
-  memory_ = std::make_unique<PortMemory>(node_, "DNS", service_->loop(), service_->connections());
+  service_ = std::make_unique<dns::Service>(thread.loop(), static_cast<Backend&>(*this),
+                                            std::move(*settings));
+  memory_ = std::make_unique<PortMemory>(node_, "DNS", thread.loop(), service_->connections());
   const auto opened = listen_on(options_.bind, options_.port, [this](const net::Address& address) {
     return service_->listen(address);
   });
@@ -37,12 +39,8 @@ Status DnsPort::listen() {
   return ok();
 }
 
-void DnsPort::start() {
-  service_->start();
-}
-
-void DnsPort::stop() {
-  if (service_) service_->stop();
+void DnsPort::close() {
+  if (service_) service_->close();
 }
 
 std::shared_ptr<const dns::Counters> DnsPort::counters() const {

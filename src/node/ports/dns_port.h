@@ -1,5 +1,5 @@
 // DnsPort: connects src/frontend/dns to this node. The control loop calls its public functions, and
-// the DNS thread calls the others.
+// the registry's thread calls the others.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@ struct Counters;
 namespace kvorum::server {
 
 class PortMemory;
+class RegistryThread;
 struct NodeServices;
 
 class DnsPort final : private dns::Backend {
@@ -27,9 +28,9 @@ class DnsPort final : private dns::Backend {
   explicit DnsPort(NodeServices& node);
   ~DnsPort() override;
 
-  Status listen();
-  void start();
-  void stop();
+  Status listen(RegistryThread& thread);
+  // After the thread has stopped.
+  void close();
   // After listen().
   std::shared_ptr<const dns::Counters> counters() const;
 

@@ -256,6 +256,28 @@ void client_help(ClientContext& client, Args) {
   client.reply().simple_lines(kLines);
 }
 
+// The Consul port sends the reply, so the client's first request cannot end up in this loop.
+void client_consul(ClientContext& client, Args) {
+  if (!client.node().serve_consul) {
+    return client.reply().error("ERR this node does not serve Consul's API; set consul.port");
+  }
+  if (client.session().connection->fd() < 0 || client.session().connection->relays()) {
+    return client.reply().error("ERR CLIENT CONSUL needs a connection to the client port");
+  }
+  client.loop().post_task([&node = client.node(), reference = client.session().reference(),
+                           responder = client.reply_later()](ClientLoop& loop) {
+    Session* session = loop.sessions().find(reference);
+    if (session == nullptr || session->connection->closing()) return;
+    net::Connection& connection = *session->connection;
+    if (connection.output_bytes() > 0 || connection.input_bytes() > 0) {
+      return responder.reply([](resp::ReplyWriter& reply) {
+        reply.error("ERR CLIENT CONSUL must be sent alone, and not in a pipeline");
+      });
+    }
+    node.serve_consul(connection.release());
+  });
+}
+
 constexpr std::string_view kAllClients = "O(N) where N is the number of client connections";
 constexpr std::string_view kClientKillSyntax =
     "[ip:port] [ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | "
@@ -304,6 +326,9 @@ constexpr CommandSpec kClientRows[] = {
     local_row(kConnectionSetting.while_joining(), "client|consistency", -2, "7.2.0", "O(1)",
               "Show or choose what reads of the current connection promise",
               "[LINEARIZABLE | LEASE | EVENTUAL [MAXSTALE milliseconds]]", client_consistency),
+    local_row(kConnectionPlain.with(command::kFlagNoMulti | command::kFlagNeedsConnection),
+              "client|consul", 2, "7.2.0", "O(1)",
+              "Switch the current connection to Consul's HTTP API", "", client_consul),
     help_row({"connection", "@slow @connection", kLoadingStale}, "client|help", "5.0.0",
              client_help),
 };

@@ -143,6 +143,8 @@ EDITS = (
     # An invalidation that a link has lost is now sent again, so the cache need not be cleared.
     Edit([FOURTH], "cluster/redirect_test.py", "self.assertIsNone(self.invalidated())",
          'self.assertEqual(self.invalidated(), [b"k"])'),
+    # As in Consul, every change of an instance raises the index of /v1/catalog/services.
+    without([FOURTH], "consul/registry_test.py", "a_change_wakes_only_the_queries"),
     # Internals: the peer protocol, the dashboard's source, and the wording of the log.
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),

@@ -7,18 +7,20 @@
 
 namespace kvorum::consul::registry {
 
-Caller::Caller(const Index& all, const Rights& granted, const net::Endpoints& endpoints)
-    : index(all),
+Caller::Caller(const client::Registry& all, const Config& options, const Rights& granted,
+               const net::Endpoints& endpoints)
+    : registry(all),
+      config(options),
       rights(granted),
       host(host_of(endpoints)),
-      agent_name(agent_name_of(all.config().consul, endpoints)),
+      agent_name(agent_name_of(options.consul, endpoints)),
       is_remote(!endpoints.peer_is_loopback) {
   if (rights.reads_all) return;
-  for (const std::string& prefix : index.prefixes()) {
+  for (const std::string& prefix : registry.prefixes()) {
     const auto covers = [&](const Rights::Area& area) {
       return area.is_whole && prefix.starts_with(area.prefix);
     };
-    const bool is_used = prefix == index.prefixes().front() || index.has_under(prefix);
+    const bool is_used = prefix == registry.prefixes().front() || registry.has_under(prefix);
     if (is_used && std::ranges::none_of(rights.areas, covers)) sees_all_ = false;
   }
 }

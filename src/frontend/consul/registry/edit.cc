@@ -11,7 +11,8 @@ Draft& Edit::draft(std::string_view key, const Record* moved) {
   const auto [found, is_new] = drafts_.try_emplace(std::string(key));
   Draft& draft = found->second;
   if (!is_new) return draft;
-  const Record* current = index_.string_at(key);
+  const Record* current = registry_.string_at(key);
+  if (current != nullptr && current->kind == Record::Kind::kOther) current = nullptr;
   plan_.expected[found->first] = current != nullptr ? current->value : "";
   draft.origin = current != nullptr ? current : moved;
   if (draft.origin == nullptr || !draft.origin->is_registered) return draft;
@@ -43,11 +44,10 @@ void Edit::remove(const Record& record) {
   } else if (record.holder == Record::Holder::kMember) {
     plan_.commands.push_back({"SREM", key, record.value});
   } else {
-    const size_t field = std::min(key.size() + 1, record.place.size());
-    plan_.commands.push_back({"HDEL", key, record.place.substr(field)});
+    plan_.commands.push_back({"HDEL", key, std::string(record.element())});
   }
-  // The index may not have the newest states yet.
-  const auto known = index_.leaves_in(record.key_of(""));
+  // The registry may not have the newest states yet.
+  const auto known = registry_.leaves_in(record.key_of(""));
   std::set<std::string_view> leaves(known.begin(), known.end());
   for (const RecordCheck& check : record.checks) leaves.insert(check.leaf);
   if (!leaves.empty()) leaves.insert({client::kLastFailureLeaf, client::kMaintenanceLeaf});
@@ -89,7 +89,7 @@ Status Edit::write_value(const std::string& key, const Draft& draft) {
 }
 
 void Edit::write_states(const std::string& key, const Draft& draft) {
-  const std::string folder = state_key(key, index_.config().services.prefix.size(), "");
+  const std::string folder = client::state_key(key, registry_.layout().prefix.size(), "");
   const Record* origin = draft.origin;
   const bool moves = origin != nullptr && origin->place != key;
   std::set<std::string, std::less<>> kept;
@@ -113,7 +113,8 @@ void Edit::write_states(const std::string& key, const Draft& draft) {
     const std::string& leaf = *kept.emplace(client::kMaintenanceLeaf).first;
     if (moves) set(folder + leaf, origin->maintenance->value);
   }
-  std::vector<std::string_view> leaves = index_.leaves_in(folder);
+  std::vector<std::string_view> leaves = registry_.leaves_in(folder);
+  std::erase(leaves, client::kLastFailureLeaf);
   if (draft.checks.empty() && origin != nullptr && !origin->checks.empty()) {
     leaves.push_back(client::kLastFailureLeaf);
   }

@@ -1,5 +1,5 @@
 // Edit: collects the changes of one request, and turns them into commands. No I/O.
-// The commands depend on the index, so they come with the values that the keys must still have.
+// The commands depend on the registry, so they come with the values that the keys must still have.
 #pragma once
 
 #include <optional>
@@ -8,7 +8,7 @@
 
 #include "client/login_link.h"
 #include "frontend/consul/registry/definitions.h"
-#include "frontend/consul/registry/index.h"
+#include "frontend/consul/registry/model.h"
 
 namespace kvorum::consul::registry {
 
@@ -30,7 +30,7 @@ struct Draft {
 
 class Edit {
  public:
-  explicit Edit(const Index& index) : index_(index) {}
+  explicit Edit(const client::Registry& registry) : registry_(registry) {}
 
   // A new draft is a copy of the key, or else of `moved`.
   Draft& draft(std::string_view key, const Record* moved = nullptr);
@@ -49,7 +49,7 @@ class Edit {
   Status write_value(const std::string& key, const Draft& draft);
   void write_states(const std::string& key, const Draft& draft);
 
-  const Index& index_;
+  const client::Registry& registry_;
   ByName<Draft> drafts_;
   std::set<const Record*> removed_;
   Plan plan_;

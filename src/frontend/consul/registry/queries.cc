@@ -26,7 +26,7 @@ std::string_view verdict_name(Verdict verdict) {
 // One attempt to answer a request.
 class Query {
  public:
-  Query(const Context& context, const Index& index, Exchange& exchange, Filter filter);
+  Query(const Context& context, const Topics& topics, Exchange& exchange, Filter filter);
 
   void catalog_services();
   void catalog_service();
@@ -45,7 +45,7 @@ class Query {
 
  private:
   bool blocks(std::string_view topic) {
-    return exchange_.blocks(index_.revision_of(topic), {{std::string(topic)}});
+    return exchange_.blocks(topics_.revision_of(topic), {{std::string(topic)}});
   }
   void finish(std::string_view end, int status = 200) {
     body_.append(std::move(out_.append(end)));
@@ -61,12 +61,13 @@ class Query {
   void add(FunctionRef<void()> render, std::optional<std::string_view> name = std::nullopt);
   void add_check(const ShownCheck& shown);
   void visit_visible_checks(const Node& node, VisitCheck visit) const;
-  ByName<ServiceSummary> selected_summary();
+  ByName<client::ServiceSummary> selected_summary();
   void node_with_services(bool by_id);
   Verdict add_agent_health(const Record& instance);
   void finish_agent_health(std::optional<Verdict> health, std::string_view not_found);
 
-  const Index& index_;
+  const client::Registry& registry_;
+  const Topics& topics_;
   Exchange& exchange_;
   const std::string_view argument_;
   const Caller caller_;
@@ -79,11 +80,12 @@ class Query {
   std::set<std::string> names_;  // of the members so far
 };
 
-Query::Query(const Context& context, const Index& index, Exchange& exchange, Filter filter)
-    : index_(index),
+Query::Query(const Context& context, const Topics& topics, Exchange& exchange, Filter filter)
+    : registry_(context.registry),
+      topics_(topics),
       exchange_(exchange),
       argument_(exchange.argument()),
-      caller_(index, exchange.rights(), exchange.endpoints()),
+      caller_(registry_, context.config, exchange.rights(), exchange.endpoints()),
       render_(caller_, own_host(context.backend)),
       filter_(std::move(filter)) {
   for (std::string_view pair : exchange.request().all("node-meta")) {
@@ -132,19 +134,19 @@ void Query::visit_visible_checks(const Node& node, VisitCheck visit) const {
 
 // The catalog
 
-ByName<ServiceSummary> Query::selected_summary() {
-  ByName<ServiceSummary> summary;
+ByName<client::ServiceSummary> Query::selected_summary() {
+  ByName<client::ServiceSummary> summary;
   const std::vector<Rights::Area> everything(1);
   for (const Rights::Area& area : caller_.sees_all() ? everything : caller_.rights.areas) {
-    for (const Record* record : index_.under(area.prefix)) {
+    for (const Record* record : registry_.under(area.prefix)) {
       const auto known = summary.find(record->service);
       const auto is_known = [&](std::string_view tag) { return known->second.tags.contains(tag); };
       if (known != summary.end() && std::ranges::all_of(record->tags, is_known)) continue;
-      if (record->is_node() || !selects(*record)) continue;
+      if (!record->is_instance() || !selects(*record)) continue;
       out_.clear();
       if (!filter_.accepts_all()) render_.catalog_entry(*record);
       if (!filter_.accepts(out_)) continue;
-      ServiceSummary& service = summary[std::string(record->service)];
+      client::ServiceSummary& service = summary[std::string(record->service)];
       for (const std::string_view tag : record->tags) service.tags.emplace(tag, 1);
     }
   }
@@ -153,10 +155,10 @@ ByName<ServiceSummary> Query::selected_summary() {
 
 void Query::catalog_services() {
   const bool is_whole = caller_.sees_all() && filter_.accepts_all() && node_meta_.accepts_all();
-  if (blocks(is_whole ? kSummaryTopic : kValuesTopic)) return;
-  const auto selected = is_whole ? ByName<ServiceSummary>() : selected_summary();
+  if (blocks(is_whole ? kInstancesTopic : kValuesTopic)) return;
+  const auto selected = is_whole ? ByName<client::ServiceSummary>() : selected_summary();
   out_.assign(1, '{');
-  for (const auto& [name, service] : is_whole ? index_.summary() : selected) {
+  for (const auto& [name, service] : is_whole ? registry_.summary() : selected) {
     if (!body_.absorb(out_)) break;
     render_.separate();
     render_.name(name);
@@ -174,7 +176,7 @@ void Query::catalog_services() {
 void Query::catalog_service() {
   if (blocks(service_topic(argument_))) return;
   out_ += '[';
-  for (const Record* instance : index_.instances_of(argument_)) {
+  for (const Record* instance : registry_.instances_of(argument_)) {
     if (selects(*instance)) add([&] { render_.catalog_entry(*instance); });
   }
   finish("]");
@@ -183,7 +185,7 @@ void Query::catalog_service() {
 void Query::catalog_nodes() {
   if (blocks(caller_.sees_all() ? kNodesTopic : kValuesTopic)) return;
   out_ += '[';
-  for (const auto& each : index_.nodes()) {
+  for (const auto& each : registry_.nodes()) {
     const Node& node = each.second;
     if (caller_.sees(node) && selects(node)) add([&] { render_.node(node); });
   }
@@ -192,7 +194,7 @@ void Query::catalog_nodes() {
 
 void Query::node_with_services(bool by_id) {
   if (blocks(node_topic(argument_))) return;
-  const Node* node = index_.node(argument_);
+  const Node* node = registry_.node(argument_);
   if (node == nullptr || !caller_.sees(*node)) {
     return finish(by_id ? "null" : R"({"Node":null,"Services":null})");
   }
@@ -213,11 +215,10 @@ void Query::health_service() {
   if (!only_passing) return exchange_.refuse(400, "Invalid value for ?passing");
   if (blocks(service_topic(argument_))) return;
   const auto passes = [this](const Record& instance) {
-    const Record* node = node_record_of(instance);
-    return instance.is_passing() && (node == nullptr || node->is_passing());
+    return registry_.health_of(instance) == client::Health::kPassing;
   };
   out_ += '[';
-  for (const Record* instance : index_.instances_of(argument_)) {
+  for (const Record* instance : registry_.instances_of(argument_)) {
     if (!selects(*instance) || (*only_passing && !passes(*instance))) continue;
     add([&] { render_.health_entry(*instance); });
   }
@@ -227,7 +228,7 @@ void Query::health_service() {
 void Query::health_checks() {
   if (blocks(service_topic(argument_))) return;
   out_ += '[';
-  for (const Record* instance : index_.instances_of(argument_)) {
+  for (const Record* instance : registry_.instances_of(argument_)) {
     if (!selects(*instance)) continue;
     visit_checks(*instance, [this](const ShownCheck& shown) { add_check(shown); });
   }
@@ -237,7 +238,7 @@ void Query::health_checks() {
 void Query::health_node() {
   if (blocks(node_topic(argument_))) return;
   out_ += '[';
-  if (const Node* node = index_.node(argument_)) {
+  if (const Node* node = registry_.node(argument_)) {
     visit_visible_checks(*node, [this](const ShownCheck& shown) { add_check(shown); });
   }
   finish("]");
@@ -252,11 +253,11 @@ void Query::health_state() {
   };
   out_ += '[';
   if (only_failing) {
-    for (const Record* record : index_.failing()) {
+    for (const Record* record : registry_.failing()) {
       if (selects(*record)) visit_checks(*record, add_in_state);
     }
   } else {
-    for (const auto& [name, node] : index_.nodes()) {
+    for (const auto& [name, node] : registry_.nodes()) {
       if (selects(node)) visit_visible_checks(node, add_in_state);
     }
   }
@@ -336,7 +337,7 @@ void Query::agent_health_by_name() {
   bool found = false;
   out_ += '[';
   if (const Node* node = caller_.agent_node()) {
-    for (const Record* instance : index_.instances_of(argument_)) {
+    for (const Record* instance : registry_.instances_of(argument_)) {
       if (instance->node != node->name || !caller_.sees(*instance)) continue;
       body_.absorb(out_);
       render_.separate();
@@ -375,17 +376,17 @@ constexpr QueryRow kQueryRows[] = {
 
 }  // namespace
 
-std::vector<Route> query_routes(const Context& context, const Index& index) {
+std::vector<Route> query_routes(const Context& context, const Topics& topics) {
   std::vector<Route> routes;
   for (const QueryRow& row : kQueryRows) {
-    const auto serve = [&context, &index, &row](Exchange& exchange) {
+    const auto serve = [&context, &topics, &row](Exchange& exchange) {
       if (!row.argument.empty() && exchange.argument().empty()) {
         return exchange.refuse(400, fmt::format("Missing {}", row.argument));
       }
       Result<Filter> filter = Filter();
       if (row.shape) filter = Filter::parse(exchange.request().get("filter"), *row.shape);
       if (!filter) return exchange.refuse(400, filter.error().message);
-      Query query(context, index, exchange, std::move(*filter));
+      Query query(context, topics, exchange, std::move(*filter));
       (query.*row.answer)();
     };
     routes.push_back({"GET", row.path, Route::Kind::kRead, serve, row.shape.has_value()});

@@ -1,13 +1,13 @@
-// The routes that read the registry. They are answered from the index, on the port's thread.
+// The routes that read the registry. They are answered from the registry, on the port's thread.
 #pragma once
 
 #include <vector>
 
 #include "frontend/consul/part.h"
-#include "frontend/consul/registry/index.h"
+#include "frontend/consul/registry/topics.h"
 
 namespace kvorum::consul::registry {
 
-std::vector<Route> query_routes(const Context& context, const Index& index);
+std::vector<Route> query_routes(const Context& context, const Topics& topics);
 
 }  // namespace kvorum::consul::registry

@@ -39,17 +39,16 @@ void confirm(Exchange& exchange) {
 
 class Registry final : public Part, public NodeHealth {
  public:
-  explicit Registry(Context& context) : context_(context), index_(context.config, context.waits) {}
+  explicit Registry(Context& context) : context_(context) {}
 
  private:
-  std::vector<client::Mirror::Source> sources() const override;
   std::vector<Route> routes() override;
-  void clear() override { index_.clear(); }
-  void apply(const client::Change& change) override { index_.apply(change); }
+  void clear() override { topics_.clear(); }
+  void apply(const client::Change&) override {}
   void commit(bool loaded) override {
-    if (loaded) index_.set_loaded_at(context_.mirror->revision());
+    if (loaded) topics_.set_loaded_at(context_.mirror->revision());
   }
-  bool has_node(std::string_view node) const override { return index_.node(node) != nullptr; }
+  bool has_node(std::string_view node) const override { return registry_.node(node) != nullptr; }
   std::optional<client::Health> health_of(std::string_view node,
                                           std::string_view check_id) const override;
 
@@ -58,20 +57,13 @@ class Registry final : public Part, public NodeHealth {
   void on_conflict(Exchange& exchange, const std::string& key, const resp::Value& value) const;
 
   Context& context_;
-  Index index_;
+  client::Registry& registry_ = context_.registry;
+  Topics topics_{registry_, context_.waits};
   const client::Script script_{kPlanScript};
 };
 
-std::vector<client::Mirror::Source> Registry::sources() const {
-  std::vector<client::Mirror::Source> all;
-  for (const std::string& prefix : index_.prefixes()) {
-    all.push_back({prefix, client::kInstanceBytesMax, all.empty()});
-  }
-  return all;
-}
-
 std::vector<Route> Registry::routes() {
-  std::vector<Route> all = query_routes(context_, index_);
+  std::vector<Route> all = query_routes(context_, topics_);
   for (const std::string_view path : update_paths()) {
     const auto serve = [this, path](Exchange& exchange) { update(exchange, path); };
     all.push_back({"PUT", path, Route::Kind::kWrite, serve});
@@ -81,16 +73,17 @@ std::vector<Route> Registry::routes() {
 
 std::optional<client::Health> Registry::health_of(std::string_view node,
                                                   std::string_view check_id) const {
-  const Node* found = index_.node(node);
+  const Node* found = registry_.node(node);
   if (found == nullptr) return std::nullopt;
-  if (check_id == kSerfCheck && found->is_agent()) return client::Health::kPassing;
+  if (check_id == kAgentCheck && !found->is_of_catalog() && !found->has_agent())
+    return client::Health::kPassing;
   const auto owner = found->check_owners.find(check_id);
   if (owner == found->check_owners.end()) return std::nullopt;
   return owner->second->check(check_id)->state().health;
 }
 
 void Registry::update(Exchange& exchange, std::string_view path) const {
-  const Caller caller(index_, exchange.rights(), exchange.endpoints());
+  const Caller caller(registry_, context_.config, exchange.rights(), exchange.endpoints());
   auto plan = plan_update(path, caller, exchange.request());
   if (!plan) return exchange.refuse(plan.error().status, plan.error().message);
   if (!plan->renewal) return execute(exchange, *plan);
@@ -122,14 +115,13 @@ void Registry::execute(Exchange& exchange, const Plan& plan) const {
   });
 }
 
-// The index will never have a value that is no record, so another attempt would fail again.
+// The registry will never have a value that is no record, so another attempt would fail again.
 void Registry::on_conflict(Exchange& exchange, const std::string& key,
                            const resp::Value& value) const {
   const std::string& prefix = context_.config.services.prefix;
-  if (value.is_null() || !key.starts_with(prefix) ||
-      Record::parse(context_.config, {key, prefix.size(), value.text}) != nullptr) {
-    return exchange.start_over();
-  }
+  if (value.is_null() || !key.starts_with(prefix)) return exchange.start_over();
+  const auto record = Record::parse(registry_.layout(), {key, prefix.size(), value.text});
+  if (record != nullptr && record->kind != Record::Kind::kOther) return exchange.start_over();
   exchange.refuse(409, fmt::format("The key {} holds other data; choose another ID", key));
 }
 

@@ -53,11 +53,11 @@ void visit_checks(const Record& record, VisitCheck visit) {
 
 void visit_checks(const Node& node, VisitCheck visit) {
   if (node.record != nullptr) visit_checks(*node.record, visit);
-  if (node.is_agent()) visit_agent_check(node, visit);
+  if (!node.is_of_catalog() && !node.has_agent()) visit_agent_check(node, visit);
 }
 
 void visit_agent_check(const Node& node, VisitCheck visit) {
-  const RecordCheck serf{.id = kSerfCheck, .name = "Serf Health Status"};
+  const RecordCheck serf{.id = kAgentCheck, .name = "Serf Health Status"};
   visit({node.name, nullptr, serf, {client::Health::kPassing, "Agent alive and reachable"}});
 }
 
@@ -98,10 +98,11 @@ void Renderer::address(std::string_view head, const Record& instance) {
 
 void Renderer::tagged_addresses(std::string_view head, const Record& instance) {
   if (!instance.tagged_addresses.empty()) return raw(head, instance.tagged_addresses);
-  if (instance.ip_version == 0) return;
+  using enum client::Endpoint::Kind;
+  if (instance.address_kind == kName || instance.has_node_address || instance.is_of_catalog) return;
   out += head;
   for (const std::string_view network : {R"({"lan_ipv)", R"(},"wan_ipv)"}) {
-    number(network, instance.ip_version);
+    number(network, instance.address_kind == kIpv4 ? 4 : 6);
     text(R"(":{"Address":)", instance.address);
     number(R"(,"Port":)", instance.port);
   }
@@ -115,7 +116,7 @@ void Renderer::weights(std::string_view head, const Record& instance) {
   out += '}';
 }
 
-void Renderer::end_with_indexes(const Record* record, const StoredState* state) {
+void Renderer::end_with_indexes(const Record* record, const client::StoredState* state) {
   const uint64_t modified = std::max(record ? record->modified : 0, state ? state->revision : 0);
   number(R"(,"CreateIndex":)", index_of(record ? record->created : 0));
   number(R"(,"ModifyIndex":)", index_of(modified));
@@ -126,31 +127,31 @@ void Renderer::end_with_indexes(const Record* record, const StoredState* state) 
 
 const Node& Renderer::node_of(const Record& record) {
   if (last_node_ == nullptr || last_node_->name != record.node) {
-    last_node_ = caller_.index.node(record.node);
+    last_node_ = caller_.registry.node(record.node);
   }
   return *last_node_;
 }
 
 std::string_view Renderer::address_of(const Node& node) const {
-  if (node.record != nullptr && !node.record->address.empty()) return node.record->address;
-  return node.is_common ? std::string_view(own_host_) : node.name;
+  return or_else(node.address(), own_host_);
 }
 
 std::string_view Renderer::meta_of(const Node& node) const {
   const bool is_visible = node.record != nullptr && caller_.sees(*node.record);
-  return or_else(is_visible ? node.record->meta : "", node.is_agent() ? "{}" : "null");
+  return or_else(is_visible ? node.record->meta : "", node.is_of_catalog() ? "null" : "{}");
 }
 
 void Renderer::begin_node(const Node& node) {
   if (std::exchange(begun_node_, &node) == &node) return raw(node_beginning_, "");
   const size_t start = out.size();
   const std::string_view host = address_of(node);
-  text(R"({"ID":)", node.is_agent() ? node_id_of(node.name) : std::string(node.record->id));
+  const bool has_id = node.is_of_catalog() || node.has_agent();
+  text(R"({"ID":)", has_id ? std::string(node.record->id) : node_id_of(node.name));
   text(R"(,"Node":)", node.name);
   text(R"(,"Address":)", host);
-  text(R"(,"Datacenter":)", caller_.index.config().consul.datacenter);
+  text(R"(,"Datacenter":)", caller_.config.consul.datacenter);
   out += R"(,"TaggedAddresses":)";
-  if (node.is_agent()) {
+  if (!node.is_of_catalog()) {
     const bool is_ipv6 = host.find(':') != std::string_view::npos;
     text(R"({"lan":)", host);
     text(is_ipv6 ? R"(,"lan_ipv6":)" : R"(,"lan_ipv4":)", host);

@@ -60,7 +60,7 @@ class Renderer {
   std::string_view address_of(const Node& node) const;
   void begin_node(const Node& node);
   void begin_service(const Record& instance, std::string_view no_meta);
-  void end_with_indexes(const Record* record, const StoredState* state = nullptr);
+  void end_with_indexes(const Record* record, const client::StoredState* state = nullptr);
 
   const Caller& caller_;
   const std::string own_host_;

@@ -48,15 +48,16 @@ class Update {
   std::string put_node(const std::string& name);
 
   const Caller& caller_;
-  const Index& index_ = caller_.index;
-  const Config& config_ = index_.config();
+  const client::Registry& registry_ = caller_.registry;
+  const client::RegistryLayout& layout_ = registry_.layout();
+  const Config& config_ = caller_.config;
   const Request& request_;
   const std::string_view argument_;
   Refusal refusal_;
   const Fields body_;
   Definitions definitions_{refusal_.message, !config_.services.check_networks.empty(),
                            caller_.is_remote ? std::string_view(caller_.host) : ""};
-  Edit edit_{index_};
+  Edit edit_{registry_};
   std::optional<client::Request> renewal_;
   bool has_new_output_ = false;
 };
@@ -95,9 +96,9 @@ Draft& Update::put_service(const ServiceDefinition& service, std::string_view no
   if (config_.services.instances == InstanceRule::kPlain) {
     refuse(400, "Registrations are stored as JSON; set services.instances to auto or all");
   }
-  const std::string key = instance_key(config_, service.name, service.id, node);
+  const std::string key = layout_.instance_key(service.name, service.id, node);
   const Record* moved = nullptr;
-  for (const Record* record : find(index_.node(node), &Node::instances, service.id)) {
+  for (const Record* record : find(registry_.node(node), &Node::instances, service.id)) {
     if (record->key == key) continue;
     edit_.remove(*record);
     moved = record;
@@ -131,8 +132,8 @@ void Update::remove_service(const Node* node, std::string_view id) {
 void Update::put_check(Draft& owner, std::string_view node, CheckDefinition check) {
   const std::string id = check.id;
   const bool is_on_agent = node == config_.consul.node_name || !check.stored.contains("external");
-  if (id == kSerfCheck && is_on_agent) return refuse(400, "The check ID serfHealth is reserved");
-  for (const Record* former : find(index_.node(node), &Node::check_owners, id)) {
+  if (id == kAgentCheck && is_on_agent) return refuse(400, "The check ID serfHealth is reserved");
+  for (const Record* former : find(registry_.node(node), &Node::check_owners, id)) {
     if (!edit_.removes(*former)) draft_of(*former).checks.erase(id);
   }
   owner.checks[id] = std::move(check);
@@ -140,10 +141,10 @@ void Update::put_check(Draft& owner, std::string_view node, CheckDefinition chec
 
 void Update::attach_check(std::string_view own_node, CheckDefinition check) {
   if (check.service_id.empty()) {
-    Draft& node = edit_.draft(node_key(config_, own_node));
+    Draft& node = edit_.draft(layout_.node_key(own_node));
     return put_check(node, own_node, std::move(check));
   }
-  const auto owners = find(index_.node(own_node), &Node::instances, check.service_id);
+  const auto owners = find(registry_.node(own_node), &Node::instances, check.service_id);
   if (owners.empty()) {
     return refuse(500, fmt::format(R"(ServiceID "{}" does not exist)", check.service_id));
   }
@@ -221,11 +222,12 @@ void Update::service_maintenance() {
 
 void Update::node_maintenance() {
   const std::optional<std::string> reason = maintenance_reason();
-  const std::string key = node_key(config_, caller_.agent_name);
-  if (const Record* record = index_.string_at(key)) return set_maintenance(*record, reason);
+  const std::string key = layout_.node_key(caller_.agent_name);
+  if (const Record* record = registry_.string_at(key)) return set_maintenance(*record, reason);
   if (!reason) return;
   edit_.draft(key);
-  edit_.set(state_key(key, config_.services.prefix.size(), client::kMaintenanceLeaf), *reason);
+  edit_.set(client::state_key(key, config_.services.prefix.size(), client::kMaintenanceLeaf),
+            *reason);
 }
 
 // The catalog
@@ -242,14 +244,14 @@ std::string Update::catalog_node_name() {
 
 // Returns the node's address, which its instances without an address follow.
 std::string Update::put_node(const std::string& name) {
-  const Node* node = index_.node(name);
+  const Node* node = registry_.node(name);
   std::string address = body_.text("Address");
   if (node != nullptr && body_.flag("SkipNodeUpdate")) {
-    if (!node->is_agent()) return std::string(node->record->address);
-    return node->is_common ? caller_.host : name;
+    if (node->is_of_catalog()) return std::string(node->record->address);
+    return node->is_common ? caller_.host : std::string(node->address());
   }
   if (address.empty()) refuse(400, "Must provide address, or SkipNodeUpdate for an existing node");
-  edit_.draft(node_key(config_, name)).stored = definitions_.catalog_node(body_);
+  edit_.draft(layout_.node_key(name)).stored = definitions_.catalog_node(body_);
   if (node == nullptr || (node->record && node->record->address == address)) return address;
   for (const auto& [id, instance] : node->instances) {
     if (instance->has_node_address) draft_of(*instance).stored["host"] = address;
@@ -276,7 +278,7 @@ void Update::catalog_register() {
 }
 
 void Update::catalog_deregister() {
-  const Node* node = index_.node(catalog_node_name());
+  const Node* node = registry_.node(catalog_node_name());
   const std::string service_id = body_.text("ServiceID");
   const std::string check_id = body_.text("CheckID");
   if (node == nullptr) return;

@@ -1,4 +1,4 @@
-#include "checks/registry.h"
+#include "checks/subjects.h"
 
 #include <gtest/gtest.h>
 
@@ -18,42 +18,52 @@ class CheckedRegistry : public testing::Test, public Probes {
   void remove(uint64_t id) override { EXPECT_EQ(runs_at_once_.erase(id), 1U); }
 
  protected:
-  void SetUp() override { registry_.commit(true); }
+  void SetUp() override { subjects_.commit(true); }
 
   static std::string instance(std::string_view check) {
     return fmt::format(R"({{"host":"10.0.0.1","port":80,"checks":[{{{}}}]}})", check);
   }
 
+  void clear() {
+    subjects_.clear();
+    registry_.clear();
+  }
+
+  void apply(const client::Change& change) {
+    subjects_.apply(change);
+    registry_.apply(change);
+  }
+
   // An empty value removes the key.
   void put(const std::string& key, const std::string& value) {
     using Kind = client::Change::Kind;
-    registry_.apply({value.empty() ? Kind::kRemove : Kind::kSet, ++revision_, {key, {}}, value});
-    registry_.commit(false);
+    apply({value.empty() ? Kind::kRemove : Kind::kSet, ++revision_, {key, {}}, value});
+    subjects_.commit(false);
   }
 
   void load(const std::string& key, const std::string& value, uint64_t revision) {
     client::Change change{client::Change::Kind::kSet, revision, {key, {}}, value};
     change.created = revision;
-    registry_.apply(change);
+    apply(change);
   }
 
   // Executes what is due, and describes it.
   std::string writes_after(uint64_t ms, Monotonic last_stall = Monotonic(0)) {
     clock_.advance_ms(ms);
     std::string text;
-    for (const Plan& plan : registry_.take_plans(last_stall)) {
+    for (const Plan& plan : subjects_.take_plans(last_stall)) {
       for (const Step& step : plan.writes) {
         put(step.key, step.value);
         const std::string leaf = step.key.substr(step.key.rfind('/') + 1);
         text += step.value.empty() ? "-" + leaf : leaf == "1" ? step.value : "+" + leaf;
       }
-      registry_.on_written(plan.subject, true);
+      subjects_.on_written(plan.subject, true);
     }
     return text;
   }
 
   std::string writes_for(client::Health result) {
-    registry_.count(probe_, {result, "x"});
+    subjects_.count(probe_, {result, "x"});
     return writes_after(0);
   }
 
@@ -61,7 +71,8 @@ class CheckedRegistry : public testing::Test, public Probes {
   uint64_t revision_ = 10;
   uint64_t probe_ = 0;
   std::map<uint64_t, bool> runs_at_once_;
-  Registry registry_{{"s/"}, clock_, this, "token"};
+  client::Registry registry_{{"s/"}};
+  Subjects subjects_{registry_, clock_, this, {std::nullopt, "token"}};
 };
 
 TEST_F(CheckedRegistry, ChangesAStateAtItsThresholds) {
@@ -101,23 +112,23 @@ TEST_F(CheckedRegistry, ANewInstanceInheritsOnlyARecentMaintenance) {
   put("s/web/a", "");
   EXPECT_EQ(writes_after(59'000), "");
   EXPECT_EQ(writes_after(1000), "-_maintenance");
-  EXPECT_FALSE(registry_.has_work());
+  EXPECT_FALSE(subjects_.has_work());
 }
 
 TEST_F(CheckedRegistry, ANewLeaderDropsAStateThatIsOlderThanItsInstance) {
-  registry_.clear();
+  clear();
   load("s/_health/web/a/1", "critical x", 1);
   load("s/web/a", instance(R"("tcp":true)"), 2);
-  registry_.commit(true);
+  subjects_.commit(true);
   EXPECT_TRUE(runs_at_once_.at(probe_));
   EXPECT_EQ(writes_after(0), "-1");
 }
 
 TEST_F(CheckedRegistry, ANewLeaderDeregistersOnlyWhatItHasSeenFail) {
-  registry_.clear();
+  clear();
   load("s/_health/web/a/1", "critical x", 2);
   load("s/web/a", instance(R"("tcp":true,"deregister_after_ms":1000)"), 1);
-  registry_.commit(true);
+  subjects_.commit(true);
   EXPECT_FALSE(runs_at_once_.at(probe_));
   EXPECT_EQ(writes_after(5000), "");
   EXPECT_EQ(writes_for(kCritical), "-a-1");
@@ -131,6 +142,33 @@ TEST_F(CheckedRegistry, ARecoveryOrAStallPostponesDeregistration) {
   EXPECT_EQ(writes_after(999), "+_last_failure");
   EXPECT_EQ(writes_after(999, clock_.monotonic()), "");
   EXPECT_EQ(writes_after(100), "-a-1-_last_failure");
+}
+
+TEST_F(CheckedRegistry, TheLeaderLeavesTheInstancesOfAnAgentToIt) {
+  put("s/web/a@n", R"({"host":"10.0.0.1","consul":{"agent":true},"checks":[
+      {"id":"p","tcp":true},{"id":"t","ttl_ms":10,"deregister_after_ms":1000}]})");
+  EXPECT_EQ(writes_after(600'000), "");
+  EXPECT_TRUE(runs_at_once_.empty());
+  for (const char* node : {"other", "n"}) {
+    Subjects agent(registry_, clock_, this, {node});
+    agent.commit(true);
+    clock_.advance_ms(1000);
+    EXPECT_EQ(agent.take_plans({}).size(), runs_at_once_.size());
+  }
+  EXPECT_EQ(runs_at_once_.size(), 1U);
+}
+
+TEST_F(CheckedRegistry, ANewLeaderFindsAllProbesAndOrphansOfALargeRegistry) {
+  clear();
+  for (int i = 0; i < 5000; ++i) {
+    load(fmt::format("s/web/{}", i), instance(R"("tcp":true)"), 1);
+    load(fmt::format("s/_health/web/{}/1", i), "passing x", 2);
+  }
+  load("s/_health/web/gone/z", "passing", 2);
+  subjects_.commit(true);
+  for (int i = 0; i < 3; ++i) subjects_.survey();
+  EXPECT_EQ(runs_at_once_.size(), 5000U);
+  EXPECT_EQ(writes_after(5000), "-z");
 }
 
 TEST(CheckSettings, JudgeAnUnspecifiedAddressAsLoopback) {

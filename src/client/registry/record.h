@@ -1,32 +1,23 @@
-// Record: the value of an instance or a node, as Consul's API sees it. No I/O; any thread.
-// Names come only from the key, so the permission for a key is also that for the name.
-//
-//   path = service "/" id ["@" node] | "_nodes/" node
-//
-// In each name, "%", "/", "@" and a leading "_" are written as in a URL.
+// Record: the value of an instance or a node, with the states of its checks. No I/O; any thread.
+// It keeps what lookups need. The rest is in InstanceDetails::of(value).
 #pragma once
 
 #include <forward_list>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/health.h"
-#include "config/config.h"
+#include "client/instance.h"
+#include "client/registry/layout.h"
 
-namespace kvorum::consul::registry {
+namespace kvorum::client {
 
-inline constexpr std::string_view kSerfCheck = "serfHealth";
-inline constexpr std::string_view kNodeMaintenance = "_node_maintenance";
-inline constexpr std::string_view kServiceMaintenance = "_service_maintenance:";
-
-std::string instance_key(const Config& config, std::string_view service, std::string_view id,
-                         std::string_view node);
-std::string node_key(const Config& config, std::string_view node);
-// `place` is the prefix and the subject.
-std::string state_key(std::string_view place, size_t prefix_bytes, std::string_view leaf);
+// The check of a node that its agent renews.
+inline constexpr std::string_view kAgentCheck = "serfHealth";
+// The service that lists the members.
+inline constexpr std::string_view kServerService = "consul";
 
 // A key under _health/.
 struct StoredState {
@@ -35,7 +26,7 @@ struct StoredState {
 };
 
 struct RecordCheck {
-  client::CheckState state() const;
+  CheckState state() const;
 
   std::string_view id{};
   std::string_view leaf{};
@@ -44,13 +35,21 @@ struct RecordCheck {
   std::string_view type{};
   std::string_view definition = "{}";  // JSON
   uint64_t ttl_ms = 0;
-  client::Check::Kind kind = client::Check::Kind::kExternal;
-  client::Health initial = client::Health::kPassing;
   const StoredState* stored = nullptr;
+  Check::Kind kind = Check::Kind::kExternal;
+  Health initial = Health::kPassing;
+  bool is_probe = false;
+  bool is_of_catalog = false;  // an external monitor reports its state
+  bool deregisters = false;    // its instance, after it was critical for some time
 };
 
 // To save memory, its views point into `place` and `value` wherever those contain the text.
 struct Record {
+  enum class Kind : uint8_t {
+    kInstance,
+    kNode,
+    kOther,  // no instance, but its checks run
+  };
   enum class Holder : uint8_t { kString, kField, kMember };
 
   struct Source {
@@ -64,15 +63,17 @@ struct Record {
     std::string_view field{};
   };
 
-  // Null if it is neither an instance nor a node. `config` must outlive the result.
-  static std::unique_ptr<Record> parse(const Config& config, const Source& source);
+  // Null if it is of no kind. `layout` must outlive the result.
+  static std::unique_ptr<Record> parse(const RegistryLayout& layout, const Source& source);
 
   Record() = default;
   Record(const Record&) = delete;
   Record& operator=(const Record&) = delete;
 
-  bool is_node() const { return service.empty(); }
-  bool is_passing() const;
+  bool is_instance() const { return kind == Kind::kInstance; }
+  bool is_node() const { return kind == Kind::kNode; }
+  // The field of a hash, the member of a set, or nothing.
+  std::string_view element() const;
   const RecordCheck* check(std::string_view check_id) const;
   std::string key_of(std::string_view leaf) const { return state_key(place, prefix_bytes, leaf); }
   // A copy of `text` that lives as long as the record.
@@ -82,7 +83,7 @@ struct Record {
   std::string value;
   std::forward_list<std::string> other_texts;
   std::string_view key;
-  std::string_view service;
+  std::string_view service;  // only of an instance
   std::string_view id;
   std::string_view node;
   std::string_view address;
@@ -93,15 +94,20 @@ struct Record {
   const StoredState* maintenance = nullptr;
   uint64_t created = 0;
   uint64_t modified = 0;
-  size_t prefix_bytes = 0;
-  uint16_t port = 0;
+  uint32_t prefix_bytes = 0;
+  uint16_t port = 0;  // of a node: that of its member, if it has one
   uint16_t weight = 1;
   uint16_t warning_weight = 1;
+  Kind kind = Kind::kOther;
   Holder holder = Holder::kString;
-  bool is_registered = false;  // through this API, which may therefore rewrite the value
+  Endpoint::Kind address_kind = Endpoint::Kind::kName;
+  Health own_health = Health::kPassing;  // see Registry::health_of()
+  bool is_registered = false;            // through Consul's API, which may rewrite the value
+  bool is_of_catalog = false;            // by /v1/catalog/register
+  // The agent of its node has written it. Only that agent probes and deregisters it.
+  bool is_of_agent = false;
   bool has_node_address = false;
   bool tag_override = false;
-  uint8_t ip_version = 0;  // if the address also appears among the tagged addresses
 };
 
-}  // namespace kvorum::consul::registry
+}  // namespace kvorum::client
