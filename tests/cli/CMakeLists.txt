@@ -1,3 +1,4 @@
+kvorum_test(agent_files_test SOURCES agent_files_test.cc DEPENDS kvorum_agent_files)
 if(NOT TARGET kvorum)
   return()
 endif()

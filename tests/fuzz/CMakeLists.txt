@@ -13,7 +13,7 @@ if(KVORUM_FUZZ)
   endif()
   # The modules under test report their coverage to libFuzzer. Only parsers also report what they
   # compare, because that would slow down all other tests of this tree.
-  foreach(module resp config rdb peer client checks http dns consul import cli)
+  foreach(module resp config rdb peer client checks http dns consul import cli agent_files)
     target_compile_options(kvorum_${module} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   foreach(module base storage net state command replica)
@@ -79,3 +79,4 @@ kvorum_fuzz(import_file_fuzz SOURCES import_file_fuzz.cc DEPENDS kvorum_import M
 kvorum_fuzz(backup_stream_fuzz SOURCES backup_stream_fuzz.cc DEPENDS kvorum_replica MUTATIONS 5000)
 kvorum_fuzz(template_fuzz SOURCES template_fuzz.cc DEPENDS kvorum_cli MUTATIONS 2000)
 kvorum_fuzz(consul_kv_fuzz SOURCES consul_kv_fuzz.cc DEPENDS kvorum_consul MUTATIONS 2000)
+kvorum_fuzz(agent_files_fuzz SOURCES agent_files_fuzz.cc DEPENDS kvorum_agent_files MUTATIONS 2000)
