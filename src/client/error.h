@@ -48,6 +48,8 @@ struct Error : kvorum::Error {
     return kind == ErrorKind::kLoading || kind == ErrorKind::kUnavailable ||
            kind == ErrorKind::kUncertain;
   }
+  // The user may run the command, but not on one of its keys.
+  bool denies_key() const { return kind == ErrorKind::kDenied && message.ends_with(" key"); }
   bool lacks_access() const {
     return kind == ErrorKind::kUnauthenticated || kind == ErrorKind::kDenied ||
            kind == ErrorKind::kRejected;

@@ -93,6 +93,26 @@ class Rendering(RenderCase):
         self.call("SET", "conf/_health/web/a/1", "critical down")
         self.wait_for("conf", "<none>")
 
+    def test_instances_of_consul_leave_with_their_node(self):
+        node = json.dumps({"consul": {}, "checks": [{"id": "serfHealth", "ttl_ms": 9000}]})
+        for name in "mn":
+            self.call("SET", f"conf/web/a%2F1@{name}", '{"host":"h","port":1,"consul":{}}')
+            self.call("SET", f"conf/_nodes/{name}", node)
+            self.call("SET", f"conf/_health/_nodes/{name}/serfHealth", "passing")
+        self.call("SET", "conf/web/b", "h:2")
+        template = "{{#healthy web}}{{id}}{{#node}} on {{node}}{{/node}};{{/healthy web}}"
+        flags = ("--services-prefix", "conf/")
+        self.render(template, *flags)
+        self.wait_for("conf", "a/1 on m;a/1 on n;b;")
+        self.call("DEL", "conf/_health/_nodes/m/serfHealth")
+        self.wait_for("conf", "a/1 on n;b;")
+        self.call("SET", "conf/_health/_nodes/n/_maintenance", "")
+        self.wait_for("conf", "b;")
+        own = ("~conf/web/*", "~conf/_health/web/*")
+        for rules in (own, (*own, "~conf/_nodes/*")):
+            self.call("ACL", "SETUSER", "few", "reset", "on", "nopass", "&*", "+@all", *rules)
+            self.assertEqual(self.once(template, *flags, "--user", "few"), "a/1 on m;a/1 on n;b;")
+
     def test_labels_and_weights_suit_load_balancers(self):
         idle = json.dumps({"host": "h", "port": 2, "weight": 0})
         self.call("MSET", "conf/web/a@n", "h:1", "conf/web/b", idle, "conf/web/c", "h:3")

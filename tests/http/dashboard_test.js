@@ -146,6 +146,7 @@ async function showsServicesAndTheirHealth() {
   await see('#services tr:has-text("jobs")', 'TTL expired');
   assert.equal(await page.locator('#services tbody tr').count(), 3);
   assert.equal(await page.locator('img').count(), 0);
+  await see('#verdict.warn', 'Failing services: 2 instances are not passing');
   await screenshots('services');
   await follow(MARKUP);
   await see('#services [data-title=Checks]', `critical${MARKUP} EXTERNALrefused ${MARKUP}`);
@@ -168,7 +169,18 @@ async function showsServicesAndTheirHealth() {
   await page.fill('#services [name=pattern]', 'h117');
   await press('#services', 'Find');
   await see('#services tr:only-child', 'h117:1');
+  await see('#verdict.good', 'Healthy');
+  await redis.mset({
+    'services/jobs/b%2F1@m1': JSON.stringify({host: 'h:2', consul: {}}),
+    'services/_nodes/m1': '{}',
+    'services/_health/_nodes/m1/_maintenance': '',
+  });
+  await follow('Services');
+  await follow('jobs');
+  await see('#services tr:has-text("b/1on m1")', /critical.*the node m1 is in maintenance/);
+  await redis.del('services/jobs/b%2F1@m1');
   await follow('Cluster');
+  await see('#verdict.good', 'Healthy');
 }
 
 async function runsActionsAfterConfirmation() {

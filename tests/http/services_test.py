@@ -52,6 +52,35 @@ class Services(WithNode):
             found = {labels["instance"]: labels["health"] for labels in self.labels(query)}
             self.assertEqual(found, expected)
 
+    def test_an_instance_of_consul_is_no_healthier_than_its_node(self):
+        node = json.dumps({"consul": {}, "checks": [{"id": "serfHealth", "ttl_ms": 9000}]})
+        self.store({f"_nodes/{name}": node for name in ("dead", "idle", "up")})
+        self.store({f"_health/_nodes/{name}/serfHealth": "passing" for name in ("idle", "up")})
+        self.store({"_health/_nodes/idle/_maintenance": "", "web/plain@dead": instance()})
+        self.store({f"web/a%2F1@{name}": instance(consul={}) for name in ("dead", "idle", "up")})
+        for query in ("", "?service=web"):
+            names = ("instance", "id", "node", "health")
+            self.assertEqual([[*map(labels.get, names)] for labels in self.labels(query)], [
+                ["a%2F1@dead", "a/1", "dead", "critical"],
+                ["a%2F1@idle", "a/1", "idle", "critical"],
+                ["a%2F1@up", "a/1", "up", "passing"],
+                ["plain@dead", None, None, "passing"],
+            ])
+        page = self.json("/api/instances?service=web&at_least=warning&match=a/1")
+        self.assertEqual([(row["id"], row["node"], row["output"]) for row in page["rows"]], [
+            ("a/1", "dead", "the check serfHealth of the node dead is critical"),
+            ("a/1", "idle", "the node idle is in maintenance"),
+        ])
+        self.assertEqual(self.json("/api/services?match=other")["failing"], 2)
+        self.assertEqual(self.json("/api/services")["rows"][0]["critical"], 2)
+
+        # Without its states, a node says nothing about its instances.
+        own = ("~services/web/*", "~services/_health/web/*")
+        for rules in (own, (*own, "~services/_nodes/*")):
+            self.redis.call("ACL", "SETUSER", "few", "reset", "on", ">word", "+@all", *rules)
+            (row,) = self.json("/api/services", headers=login("few:word"))["rows"]
+            self.assertEqual((row["passing"], row["critical"]), (4, 0))
+
     def test_a_large_service_is_counted_filtered_and_paged(self):
         count = harness.sized(2000, 100_000)
         for start in range(0, count, 1000):

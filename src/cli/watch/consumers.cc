@@ -10,6 +10,7 @@
 #include "cli/child.h"
 #include "cli/subcommands.h"
 #include "cli/watch/environment.h"
+#include "cli/watch/healthy_instances.h"
 #include "cli/watch/template.h"
 #include "cli/watch/watcher.h"
 
@@ -34,6 +35,10 @@ class Consumer : public Watcher {
     }
     if (options_.lenient) missing.clear();
     if (Status allowed = feed.check_readable(missing); !allowed) return allowed;
+    const Result<bool> hidden =
+        feed.is_denied(HealthyInstances(*values, options_.services_prefix).silent_node_keys());
+    if (!hidden) return tl::unexpected(hidden.error());
+    values->hides_node_states = *hidden;
     values_ = std::move(*values);
     has_read_ = unconfirmed_ = true;
     outdated_ = false;

@@ -28,16 +28,13 @@ Result<KeyValues> Feed::read(const Request& fetch) {
 
 Status Feed::check_readable(const std::vector<std::string>& keys) {
   constexpr size_t kKeysPerRequest = 1000;
-  const auto is_denied = [](const client::Error& error) {
-    return error.kind == client::ErrorKind::kDenied && error.message.ends_with(" key");
-  };
   for (size_t at = 0, count = kKeysPerRequest; at < keys.size();) {
     Request request{"FETCH"};
     for (size_t i = at; i < std::min(at + count, keys.size()); ++i) request.push_back(keys[i]);
     const auto reply = client_.call(request);
     if (reply) {
       at += count;
-    } else if (!is_denied(reply.error())) {
+    } else if (!reply.error().denies_key()) {
       // A user without FETCH cannot tell.
       if (reply.error().kind == client::ErrorKind::kDenied) break;
       return failed(reply.error());
@@ -50,6 +47,15 @@ Status Feed::check_readable(const std::vector<std::string>& keys) {
     }
   }
   return ok();
+}
+
+Result<bool> Feed::is_denied(const std::vector<std::string>& keys) {
+  if (keys.empty()) return false;
+  Request request{"FETCH"};
+  request.insert(request.end(), keys.begin(), keys.end());
+  const auto reply = client_.call(request);
+  if (!reply && reply.error().kind != client::ErrorKind::kDenied) return failed(reply.error());
+  return !reply && reply.error().denies_key();
 }
 
 Status Feed::subscribe() {

@@ -18,12 +18,14 @@ class Feed {
   Feed(client::Remote remote, client::Follower follower)
       : client_(std::move(remote)), follower_(std::move(follower)) {}
 
-  // These three only while not subscribed. An error reply is a failure. The next subscription
+  // These four only while not subscribed. An error reply is a failure. The next subscription
   // begins after what read() returns.
   Result<resp::Value> call(const Request& request);
   Result<KeyValues> read(const Request& fetch);
   // Fails if the user may not read one of these keys.
   Status check_readable(const std::vector<std::string>& keys);
+  // Whether the user certainly may not read one of these few keys.
+  Result<bool> is_denied(const std::vector<std::string>& keys);
 
   Status subscribe();
   // Discards the messages that were not taken yet.

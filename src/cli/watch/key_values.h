@@ -28,6 +28,8 @@ struct KeyValues {
 
   std::string id;  // of the page
   std::map<std::string, KeyValue> keys;
+  // The user may read the keys of nodes in the registry, but not their states.
+  bool hides_node_states = false;
 };
 
 }  // namespace kvorum::cli

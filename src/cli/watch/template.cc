@@ -20,8 +20,8 @@ constexpr size_t kTemplateBytesMax = 4 << 20;
 constexpr size_t kSectionsMax = 256;
 constexpr size_t kTagWarningsMax = 20;
 constexpr std::string_view kHealthyLoop = "healthy ";
-constexpr std::string_view kInstanceTags[] = {"address", "host",   "port", "priority",
-                                              "weight",  "health", "tags", "label"};
+constexpr std::string_view kInstanceTags[] = {"address", "host", "port",  "priority", "weight",
+                                              "health",  "tags", "label", "id",       "node"};
 
 using TagKind = kainjow::mustache::tag_type;
 using TemplatePart = kainjow::mustache::component<std::string>;
@@ -39,13 +39,16 @@ TagData tag_data(const KeyValue& value) {
   return list;
 }
 
-TagData tag_data(const HealthyInstance& instance) {
+TagData tag_data(const HealthyInstance& healthy) {
+  const client::JudgedInstance& instance = healthy.judged;
   const client::InstanceDetails& details = instance.details;
-  TagData item("key", TagData(instance.key));
+  TagData item("key", TagData(healthy.key));
   item.set("name", instance.name);
   item.set("label",
            client::is_plain_name(instance.name) ? instance.name : client::label_for(instance.name));
-  item.set("value", instance.value);
+  item.set("id", instance.id.empty() ? instance.name : instance.id);
+  item.set("node", instance.node.empty() ? TagData(false) : TagData(instance.node));
+  item.set("value", healthy.value);
   item.set("address", instance.endpoint.text());
   item.set("host", instance.endpoint.host);
   item.set("port", instance.endpoint.port == 0 ? TagData(false)
@@ -146,11 +149,9 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
 
   TagData instances_of(const std::string& service) const {
     TagData list(TagData::type::list);
-    for (const std::string& registry : registries_) {
-      for (const HealthyInstance& instance : healthy_instances(values_, registry, service)) {
-        list.push_back(tag_data(instance));
-      }
-    }
+    if (!healthy_) healthy_.emplace(values_, registries_.front());
+    for (const HealthyInstance& instance : healthy_->of(service))
+      list.push_back(tag_data(instance));
     return list;
   }
 
@@ -184,6 +185,7 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
   const bool shows_values_;
   std::vector<const TagData*> sections_;             // the innermost first
   mutable std::map<std::string, TagData> resolved_;  // owns what get() has returned
+  mutable std::optional<HealthyInstances> healthy_;
 };
 
 // Whether a tag is an action of Go's templates, which confd and consul-template use.

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "base/instance_rule.h"
 #include "client/audit.h"
+#include "client/registry/layout.h"
 #include "net/address.h"
 #include "net/fd.h"
 
@@ -28,8 +28,7 @@ class Backend {
 
   virtual ~Backend() = default;
   virtual Health health() const = 0;
-  virtual std::string services_prefix() const = 0;
-  virtual InstanceRule instance_rule() const = 0;
+  virtual client::RegistryLayout registry_layout() const = 0;
   // For the keys that DNS skips.
   virtual Result<std::shared_ptr<client::Audit>> audit_dns() const = 0;
   // Calls `done` soon, on the HTTP thread, with the metrics in Prometheus' text format.

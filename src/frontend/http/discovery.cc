@@ -24,7 +24,7 @@ std::string label_name(std::string name) {
 }
 
 // Each label begins with a comma.
-std::string detail_labels(const ScannedInstance& instance) {
+std::string detail_labels(const JudgedInstance& instance) {
   const client::InstanceDetails& details = instance.details;
   std::map<std::string, std::string> labels;
   if (!details.tags.empty()) labels["tags"] = fmt::format(",{},", fmt::join(details.tags, ","));
@@ -32,6 +32,7 @@ std::string detail_labels(const ScannedInstance& instance) {
   if (!details.checks.empty() || instance.health != client::Health::kPassing) {
     labels["health"] = client::name_of(instance.health);
   }
+  if (!instance.id.empty()) labels.insert({{"id", instance.id}, {"node", instance.node}});
   std::string json;
   for (const auto& [name, text] : labels) {
     json += fmt::format(R"(,"__meta_kvorum_{}":{})", name, json_text(text));
@@ -58,7 +59,7 @@ class TargetList final : public RegistryScan {
   }
 
   // Skips malformed instances, because one of them could make Prometheus reject the whole list.
-  void add(ScannedInstance instance) override {
+  void add(JudgedInstance instance) override {
     if (instance.endpoint.port == 0 || overflows() || left_out_.contains(instance.service)) return;
     if (!is_utf8(instance.service) || !is_utf8(instance.name)) return;
     const std::string labels = detail_labels(instance);

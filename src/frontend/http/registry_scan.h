@@ -1,28 +1,19 @@
-// RegistryScan: reads the instances of the registry and their health in pages, with the permissions
-// of the request. On the HTTP thread. The states come first, and only their first words are kept.
+// RegistryScan: reads the registry in pages, with the permissions of the request, and has a
+// client::RegistryReader judge its instances. On the HTTP thread. The states and the nodes come
+// first, and only the first words of the states are kept.
 #pragma once
 
-#include <functional>
-#include <map>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "client/health.h"
-#include "client/instance.h"
+#include "client/registry/reader.h"
 #include "frontend/http/client.h"
 
 namespace kvorum::http {
 
-struct ScannedInstance {
-  std::string service;
-  std::string name;
-  std::string states;  // the prefix of the keys of its health
-  client::Endpoint endpoint;
-  client::InstanceDetails details;
-  client::Health health = client::Health::kPassing;
-};
+using client::JudgedInstance;
 
 class RegistryScan : public std::enable_shared_from_this<RegistryScan> {
  public:
@@ -33,7 +24,7 @@ class RegistryScan : public std::enable_shared_from_this<RegistryScan> {
   void read();
 
  protected:
-  virtual void add(ScannedInstance instance) = 0;
+  virtual void add(JudgedInstance instance) = 0;
   // For a hash or set that exceeds a page.
   virtual void leave_out(const std::string& service) = 0;
   // The memory of what has been collected.
@@ -44,27 +35,34 @@ class RegistryScan : public std::enable_shared_from_this<RegistryScan> {
 
   Client& visitor() const { return client_; }
   bool is_of_one_service() const { return only_service_.has_value(); }
-  std::optional<std::string_view> state(const ScannedInstance& instance,
-                                        std::string_view leaf) const;
+  std::optional<std::string_view> state(const JudgedInstance& instance,
+                                        std::string_view leaf) const {
+    return reader_.state(instance, leaf);
+  }
   // Keeps these states with their outputs.
   void keep_whole_states(const client::Page& page);
 
  private:
+  // The keys that begin with `start`.
+  struct Pass {
+    enum class Kind : uint8_t { kStates, kNodes, kInstances };
+
+    Kind kind;
+    std::string start;
+    std::string registry{};  // for kInstances: the spelling of the registry's prefix
+  };
+
   void take(const client::Page& page);
+  void end_pass();
   void add_key(std::string_view path, const client::Entry& key);
-  void add_value(std::string_view path, std::string_view field, std::string_view value,
-                 bool is_member);
-  const std::string& prefix() const { return prefixes_[pass_ / 2]; }
-  bool reads_states() const { return pass_ % 2 == 0; }
+  void add_value(const client::Item& item, const std::string& value, bool is_member);
 
   Client& client_;
-  const InstanceRule rule_;
-  const std::vector<std::string> prefixes_;
   const std::optional<std::string> only_service_;
-  size_t pass_ = 0;  // two for each prefix
+  client::RegistryReader reader_;
+  std::deque<Pass> passes_;
   std::optional<std::string> after_;
-  std::map<std::string, std::string> states_;
-  size_t state_bytes_ = 0;
+  size_t kept_bytes_ = 0;
 };
 
 }  // namespace kvorum::http

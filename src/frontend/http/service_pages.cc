@@ -38,10 +38,10 @@ class RegistryPage : public RegistryScan {
  protected:
   const RowFilter& filter() const { return filter_; }
 
-  void reply_with_outputs(const std::vector<const ScannedInstance*>& shown,
+  void reply_with_outputs(const std::vector<const JudgedInstance*>& shown,
                           std::function<std::string()> json) {
     std::vector<Command> requests;
-    for (const ScannedInstance* instance : shown) {
+    for (const JudgedInstance* instance : shown) {
       requests.push_back(
           client::limited(client::fetch_all(client::prefix_pattern(instance->states)),
                           client::kPageBytesMax / kRowsPerPage, client::kInstanceBytesMax));
@@ -54,28 +54,49 @@ class RegistryPage : public RegistryScan {
   }
 
   // Its time and its output. The time is 0 if there was none.
-  std::pair<uint64_t, std::string_view> last_failure(const ScannedInstance& instance) const {
+  std::pair<uint64_t, std::string_view> last_failure(const JudgedInstance& instance) const {
     std::string_view text = state(instance, client::kLastFailureLeaf).value_or("");
     const uint64_t time_ms = parse_number<uint64_t>(take_until(text, ' ')).value_or(0);
     return {time_ms, text};
   }
 
+  // Why the instance is not passing.
+  std::string_view output_of(const JudgedInstance& instance) const {
+    if (const auto reason = state(instance, client::kMaintenanceLeaf)) return *reason;
+    const std::optional<client::Check>& check = instance.failing_check;
+    if (!check) return instance.node_failure;
+    return client::CheckState::of(*check, state(instance, client::leaf_of(*check))).output;
+  }
+
   // The members that describe the health of an instance.
-  std::string json_health(const ScannedInstance& instance) const {
-    const auto find = [&](std::string_view leaf) { return state(instance, leaf); };
-    const client::CheckState worst = client::health_of(instance.details.checks, find);
+  std::string json_health(const JudgedInstance& instance) const {
     const auto [time_ms, output] = last_failure(instance);
+    const auto or_null = [](const std::string& text) {
+      return text.empty() ? "null" : json_string(text);
+    };
     return fmt::format(
-        R"("name":{},"states":{},"health":"{}","output":{},"maintenance":{},"last_failure":{})",
-        json_string(instance.name), json_string(instance.states), client::name_of(worst.health),
-        json_string(worst.output), find(client::kMaintenanceLeaf).has_value(),
+        R"("name":{},"id":{},"node":{},"states":{},"health":"{}","output":{},"maintenance":{},)"
+        R"("last_failure":{})",
+        json_string(instance.name), or_null(instance.id), or_null(instance.node),
+        json_string(instance.states), client::name_of(instance.health),
+        json_string(output_of(instance)), state(instance, client::kMaintenanceLeaf).has_value(),
         time_ms == 0
             ? "null"
             : fmt::format(R"({{"time_ms":{},"output":{}}})", time_ms, json_string(output)));
   }
 
+  // The instances that are not passing, whatever the filter shows.
+  size_t failing() const { return failing_; }
+  virtual void add_row(JudgedInstance instance) = 0;
+
  private:
+  void add(JudgedInstance instance) final {
+    if (instance.health != client::Health::kPassing) ++failing_;
+    add_row(std::move(instance));
+  }
+
   const RowFilter filter_;
+  size_t failing_ = 0;
 };
 
 class ServicePage final : public RegistryPage {
@@ -85,7 +106,7 @@ class ServicePage final : public RegistryPage {
  private:
   struct Summary {
     std::array<size_t, 3> counts{};  // by health
-    ScannedInstance worst;           // among equals, the one that failed last
+    JudgedInstance worst;           // among equals, the one that failed last
     std::pair<client::Health, uint64_t> rank{};
     size_t bytes = 0;
     bool left_out = false;
@@ -94,25 +115,18 @@ class ServicePage final : public RegistryPage {
 
   size_t bytes() const override { return bytes_; }
 
-  void add(ScannedInstance instance) override {
+  void add_row(JudgedInstance instance) override {
     if (!filter().matches(instance.service)) return;
     Summary& summary = services_[instance.service];
     ++summary.counts[static_cast<size_t>(instance.health)];
     const std::pair rank(instance.health, last_failure(instance).first);
     if (!summary.worst.name.empty() && rank <= summary.rank) return;
     // There may be as many services as instances, so keep only what json_health() needs.
-    client::InstanceDetails kept;
-    for (const client::Check& check : instance.details.checks) {
-      if (client::CheckState::of(check, state(instance, client::leaf_of(check))).health ==
-          client::Health::kPassing)
-        continue;
-      kept.checks.push_back({.kind = check.kind, .id = check.id, .initial = check.initial});
-    }
+    instance.details = {};
     bytes_ -= summary.bytes;
-    summary.bytes =
-        sizeof(Row) + 3 * instance.states.size() + kept.checks.size() * sizeof(client::Check);
+    summary.bytes = sizeof(Row) + 4 * instance.states.size() + instance.node_failure.size() +
+                    (instance.failing_check ? instance.failing_check->id.size() : 0);
     bytes_ += summary.bytes;
-    instance.details = std::move(kept);
     summary.rank = rank;
     summary.worst = std::move(instance);
   }
@@ -124,7 +138,7 @@ class ServicePage final : public RegistryPage {
   void answer() override {
     size_t total = 0;
     std::vector<const Row*> rows;
-    std::vector<const ScannedInstance*> shown;
+    std::vector<const JudgedInstance*> shown;
     for (const Row& row : services_) {
       const Summary& summary = row.second;
       if (summary.rank.first < filter().least && !summary.left_out) continue;
@@ -135,7 +149,7 @@ class ServicePage final : public RegistryPage {
     reply_with_outputs(shown, [this, rows, total] {
       std::string items;
       for (const Row* row : rows) append_item(items, json_service(row->first, row->second));
-      return fmt::format(R"({{"total":{},"rows":[{}]}})", total, items);
+      return fmt::format(R"({{"total":{},"failing":{},"rows":[{}]}})", total, failing(), items);
     });
   }
 
@@ -159,25 +173,25 @@ class InstancePage final : public RegistryPage {
   size_t bytes() const override { return rows_.size() * client::kInstanceBytesMax; }
   void leave_out(const std::string&) override { left_out_ = true; }
 
-  void add(ScannedInstance instance) override {
+  void add_row(JudgedInstance instance) override {
     if (instance.health < filter().least) return;
     const auto matches = [this](std::string_view text) { return filter().matches(text); };
-    const bool is_wanted = matches(instance.name) || matches(instance.endpoint.text()) ||
+    const bool is_wanted = matches(instance.name) || matches(instance.id) || matches(instance.node) || matches(instance.endpoint.text()) ||
                            std::ranges::any_of(instance.details.tags, matches);
     if (is_wanted && filter().shows(total_++)) rows_.push_back(std::move(instance));
   }
 
   void answer() override {
-    std::vector<const ScannedInstance*> shown;
-    for (const ScannedInstance& row : rows_) shown.push_back(&row);
+    std::vector<const JudgedInstance*> shown;
+    for (const JudgedInstance& row : rows_) shown.push_back(&row);
     reply_with_outputs(shown, [this] {
       std::string items;
-      for (const ScannedInstance& row : rows_) append_item(items, json_instance(row));
-      return fmt::format(R"({{"total":{},"left_out":{},"rows":[{}]}})", total_, left_out_, items);
+      for (const JudgedInstance& row : rows_) append_item(items, json_instance(row));
+      return fmt::format(R"({{"total":{},"failing":{},"left_out":{},"rows":[{}]}})", total_, failing(), left_out_, items);
     });
   }
 
-  std::string json_check(const ScannedInstance& instance, const client::Check& check) const {
+  std::string json_check(const JudgedInstance& instance, const client::Check& check) const {
     const auto found = client::CheckState::of(check, state(instance, client::leaf_of(check)));
     return fmt::format(R"({{"id":{},"name":{},"kind":"{}","target":{},"health":"{}","output":{}}})",
                        json_string(check.id), json_string(check.name),
@@ -185,7 +199,7 @@ class InstancePage final : public RegistryPage {
                        client::name_of(found.health), json_string(found.output));
   }
 
-  std::string json_instance(const ScannedInstance& instance) const {
+  std::string json_instance(const JudgedInstance& instance) const {
     const client::InstanceDetails& details = instance.details;
     std::string tags;
     std::string meta;
@@ -203,7 +217,7 @@ class InstancePage final : public RegistryPage {
                        json_string(details.problem));
   }
 
-  std::vector<ScannedInstance> rows_;
+  std::vector<JudgedInstance> rows_;
   size_t total_ = 0;
   bool left_out_ = false;
 };

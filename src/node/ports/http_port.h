@@ -35,8 +35,9 @@ class HttpPort final : private http::Backend {
   };
 
   http::Health health() const override;
-  std::string services_prefix() const override { return config_->services.prefix; }
-  InstanceRule instance_rule() const override { return config_->services.instances; }
+  client::RegistryLayout registry_layout() const override {
+    return {config_->services.prefix, config_->services.instances, config_->consul.node_name};
+  }
   Result<std::shared_ptr<client::Audit>> audit_dns() const override;
   void scrape(Scraped done) override;
   bool may_write(const std::vector<std::string>& words) const override;

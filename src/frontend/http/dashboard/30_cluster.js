@@ -45,8 +45,27 @@ function verdict() {
   return ['good', `Healthy: all ${members.length} members are up to date.`];
 }
 
-function showVerdict() {
+// On the pages of services, this many are not passing. It is null while that is unknown.
+let failingInstances = 0;
+
+// A healthy cluster gets no green banner above services that fail, or that may.
+function verdictWithServices() {
   const [tone, text] = verdict();
+  if (tone !== 'good' || failingInstances === 0) return [tone, text];
+  if (failingInstances === null) return ['muted', text];
+  const subject = failingInstances === 1 ? 'instance is' : 'instances are';
+  return ['warn', `Failing services: ${formatCount(failingInstances)} ${subject} not passing. ` +
+      'The cluster itself is healthy.'];
+}
+
+// eslint-disable-next-line no-unused-vars -- 80_services.js calls it
+function showFailingInstances(count) {
+  failingInstances = count;
+  if (cluster.members) showVerdict();
+}
+
+function showVerdict() {
+  const [tone, text] = verdictWithServices();
   $('#verdict').className = tone;
   patch($('#verdict'), [new Text(text)]);
   document.title = `${text.split(/[:.]/)[0]} · kvorum`;

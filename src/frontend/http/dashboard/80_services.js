@@ -1,7 +1,7 @@
 // The page of services (#/services), and that of one service (#/services/<name>). The node filters
 // and counts, so the browser gets one page of rows however large the registry is.
 /* global $, DENIED_POLL_MS, Panel, button, code, element, formatTime, leaderless, login, noAnswer,
-   percentEncoded, readable, request, table, toBytes */
+   percentEncoded, readable, request, showFailingInstances, table, toBytes */
 
 const SERVICE_ROWS = 50;
 const SERVICES_PAUSE_MS = 2000;
@@ -15,6 +15,8 @@ const link = (href, content) => Object.assign(element('a', '', content), {href})
 const healthBadge = (health, text = health) =>
   element('span', `badge ${HEALTH_STYLES[health] ?? 'muted'}`, text);
 const checkOutput = (bytes) => Object.assign(code(bytes), {title: readable(bytes, Infinity)});
+
+const onNode = (node) => node ? ` on ${readable(node)}` : '';
 
 // The present reason, or else the last one.
 function failureCell({health, output, maintenance, last_failure: last}, ...notes) {
@@ -35,7 +37,8 @@ function serviceRow(service, known) {
     link(`#/services/${percentEncoded(name)}`, code(name)),
     service.left_out ? 'many' : String(passing + warning + critical),
     known ? counts : healthBadge('unknown'),
-    known && worst ? failureCell(worst, `instance ${readable(worst.name)}`) : [],
+    known && worst ?
+      failureCell(worst, `instance ${readable(worst.id ?? worst.name)}${onNode(worst.node)}`) : [],
   ];
 }
 
@@ -47,10 +50,15 @@ function checkLine({name, kind, target, health, output}, known) {
 
 function instanceRow(instance, known) {
   const {name, address, priority, weight, tags, meta, checks, problem, maintenance} = instance;
+  const {id, node} = instance;
   const health = maintenance ? 'maintenance' : instance.health;
   const pairs = Object.entries(meta).map((pair) => pair.join('='));
   return [
-    [code(name), element('small', 'warn', problem && `The value ${readable(problem)}.`)],
+    [
+      code(id ?? name),
+      element('small', '', onNode(node).trim()),
+      element('small', 'warn', problem && `The value ${readable(problem)}.`),
+    ],
     [code(address), element('small', '', `priority ${priority} · weight ${weight}`)],
     healthBadge(known ? health : 'unknown'),
     [
@@ -77,9 +85,10 @@ class ServicesPage {
     $('nav a:last-child').setAttribute('aria-current', this.visible);
     $('#services h2').replaceChildren(...this.service ?
       [link('#/services', 'Services'), ' / ', readable(this.service)] : ['Services']);
-    const placeholder = this.service ? 'name, address or tag' : 'name';
+    const placeholder = this.service ? 'name, node, address or tag' : 'name';
     Object.assign(this.form.elements.pattern, {value: '', placeholder});
     this.mayRead.clear();
+    showFailingInstances(this.visible ? null : 0);
     this.find();
   }
 
@@ -111,6 +120,7 @@ class ServicesPage {
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.refresh(),
         Math.max(rest, error?.denied ? DENIED_POLL_MS : SERVICES_PAUSE_MS));
+    showFailingInstances(page && !page.known.includes(false) ? page.failing : null);
     if (error) return this.panel.fail(error);
     if (page.rows.length === 0 && this.offset > 0) return this.turnTo(0);
     this.render(page);
