@@ -142,6 +142,7 @@ void HttpConnection::add_header(std::string_view name, std::string_view value) {
 }
 
 void HttpConnection::send_head(int status) {
+  if (server_.options_.on_reply) server_.options_.on_reply(status);
   const HttpFraming& framing = parser_.framing();
   last_reply_ |= !framing.keep_alive || parser_.progress() != HttpParser::Progress::kComplete ||
                  server_.is_crowded();

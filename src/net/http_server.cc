@@ -112,10 +112,6 @@ bool HttpServer::is_sending() const {
   });
 }
 
-size_t HttpServer::held_bytes() const {
-  return loop_.connections().held_bytes() + held_bytes_;
-}
-
 std::vector<MemoryHolders::Holder> HttpServer::holders() const {
   std::vector<Holder> holders;
   for (const auto& [id, each] : connections_) {

@@ -26,6 +26,7 @@ struct HttpOptions {
   // If set, it gives the plain text for a request that the server itself refuses. Otherwise the
   // reply is JSON.
   std::function<std::string(const HttpError&)> describe_error;
+  std::function<void(int status)> on_reply;  // optional
 };
 
 class HttpServer final : public MemoryHolders {
@@ -46,7 +47,7 @@ class HttpServer final : public MemoryHolders {
   // Whether a reply is complete, but not sent yet.
   bool is_sending() const;
 
-  size_t held_bytes() const override;
+  size_t held_bytes() const override { return held_bytes_; }
   std::vector<Holder> holders() const override;
   std::optional<std::string> evict(uint64_t id) override;
   std::optional<Holder> stalled_reader() const override;

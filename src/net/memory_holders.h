@@ -25,8 +25,9 @@ class MemoryHolders {
   };
 
   virtual ~MemoryHolders() = default;
-  // What all connections hold, without the claims. Cheap, and may be too high.
-  virtual size_t held_bytes() const = 0;
+  // What the connections hold besides the claims and the buffers of their sockets, which the loop's
+  // ConnectionSet counts. Cheap, and may be too high.
+  virtual size_t held_bytes() const { return 0; }
   virtual std::vector<Holder> holders() const = 0;
   // Frees what a connection holds, and returns its address unless it has already gone.
   virtual std::optional<std::string> evict(uint64_t id) = 0;

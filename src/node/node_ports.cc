@@ -70,7 +70,9 @@ Status Node::open_listeners() {
 }
 
 RegistryThread& Node::registry_thread() {
-  if (!registry_thread_) registry_thread_ = std::make_unique<RegistryThread>(*services_);
+  if (registry_thread_) return *registry_thread_;
+  registry_thread_ = std::make_unique<RegistryThread>(*services_);
+  if (http_) http_->report(registry_thread_->counters());
   return *registry_thread_;
 }
 
@@ -85,6 +87,7 @@ Status Node::open_dns() {
 Status Node::open_consul() {
   if (config_.consul.port == 0) return ok();
   consul_ = std::make_unique<ConsulPort>(*services_, registry_thread(), certificates_);
+  if (http_) http_->report(consul_->counters());
   return consul_->listen();
 }
 
@@ -93,6 +96,7 @@ Status Node::open_checker() {
   Result<checks::Settings> settings = checks::Settings::from(config_.services);
   if (!settings) return tl::unexpected(settings.error());
   settings->probes_max = room_for_probes(config_);
+  settings->counters = &registry_thread().counters()->probes;
   checks::Checker::Node node{registry_access(*services_, "checks"),
                              [&state = services_->state] { return state.leads_term.load(); },
                              [] { return std::string(); }};

@@ -18,6 +18,7 @@ kvorum_process_test(consul.port SCRIPT port_test.py SECONDS 12 LABELS consul lon
   IN_CI_WITH address thread)
 kvorum_process_test(consul.sizes SCRIPT sizes_test.py SECONDS 10 LABELS consul long
   IN_CI_WITH address)
+kvorum_process_test(consul.metrics SCRIPT metrics_test.py LABELS consul IN_CI_WITH thread)
 kvorum_process_test(consul.import SCRIPT import_test.py LABELS consul)
 
 kvorum_test(consul_remote_callers_test SOURCES remote_callers_test.cc DEPENDS kvorum_consul)

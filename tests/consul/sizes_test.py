@@ -4,10 +4,11 @@
 import base64
 import json
 import random
+import re
 import socket
 import unittest
 
-from agents import one_node
+from agents import harness, one_node
 from kv_support import entry, new_session, operation, until
 
 MIB = 1 << 20
@@ -91,6 +92,16 @@ class Sizes(unittest.TestCase):
                 self.assert_refused(self.agent.get(f"/v1/{path}"))
         self.assertEqual(len(self.agent.get("/v1/kv/tree/1").json), 1)
 
+    def test_a_list_that_is_far_too_long_is_refused_before_it_is_built(self):
+        self.start("--server.max-pending-bytes", "4mb")
+        self.register("web", 200, checks=[{"ttl_ms": 9}] * 500)
+        self.assert_refused(self.agent.get("/v1/health/state/any"))
+        warning = re.compile(r"refuses a reply of at least (\d+) bytes")
+        until(lambda: warning.search(self.agent.server.log()), "the refusal is logged")
+        least = int(warning.search(self.agent.server.log())[1])
+        self.limit("100mb")
+        self.assertTrue(16 * MIB < least <= len(self.agent.get("/v1/health/state/any").body))
+
     def test_the_entries_of_a_tree_count_while_they_are_read(self):
         self.start("--server.max-pending-bytes", "4mb")
         self.redis.pipeline([("SET", f"consul/kv/{n}", "") for n in range(10_000)])
@@ -98,7 +109,8 @@ class Sizes(unittest.TestCase):
         self.assertEqual(len(self.agent.get("/v1/kv/1?keys").json), 1111)
 
     def test_clients_that_do_not_read_hold_no_more_than_the_budget(self):
-        self.start("--server.max-pending-bytes", "32mb")
+        dns = ("--dns.port", str(harness.free_port()))  # it shares the thread and its buffers
+        self.start("--server.max-pending-bytes", "32mb", *dns)
         self.register("web", 1500, tags=["t" * 8000])
         statuses = []
         for _ in range(12):
@@ -107,7 +119,7 @@ class Sizes(unittest.TestCase):
             raw.connect(("127.0.0.1", self.agent.port))
             raw.sendall(b"GET /v1/catalog/service/web HTTP/1.1\r\nHost: localhost\r\n\r\n")
             statuses.append(int(raw.recv(12, socket.MSG_WAITALL).split()[1]))
-        self.assertEqual((statuses[0], set(statuses)), (200, {200, 500}))
+        self.assertEqual((statuses[:2], set(statuses)), ([200, 200], {200, 500}))
         self.assertEqual(self.agent.put("/v1/kv/small", b"1").body, b"true")
         until(lambda: self.agent.get("/v1/catalog/service/web").status == 200, "they give way")
         until(lambda: "Consul client 127.0.0.1:" in self.agent.server.log(), "they are logged")

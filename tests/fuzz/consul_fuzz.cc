@@ -19,6 +19,9 @@ void render_all(const OfflineRegistry& registry, std::string_view expression) {
     if (!record->is_instance()) continue;
     Renderer renderer(caller, "127.0.0.1");
     renderer.health_entry(*record);
+    size_t least = least_bytes_of(*record);
+    visit_checks(*record, [&least](const ShownCheck& shown) { least += least_bytes_of(shown); });
+    CHECK(least <= renderer.out.size());
     std::string indented;
     Indenter().append(indented, renderer.out);
     CHECK(Json::accept(indented));

@@ -18,7 +18,6 @@ namespace kvorum::http {
 namespace {
 
 class UnlimitedPort final : public net::MemoryHolders {
-  size_t held_bytes() const override { return 0; }
   std::vector<Holder> holders() const override { return {}; }
   std::optional<std::string> evict(uint64_t) override { return std::nullopt; }
 };

@@ -11,6 +11,7 @@
 #include "client/registry/live_registry.h"
 #include "config/config.h"
 #include "frontend/consul/backend.h"
+#include "frontend/consul/counters.h"
 #include "frontend/consul/waits.h"
 
 namespace kvorum::consul {
@@ -70,6 +71,8 @@ struct Context {
 class Part : public client::LiveRegistry::Consumer {
  public:
   virtual std::vector<Route> routes() = 0;
+  // Updates its gauges.
+  virtual void sample(Counters& /*counters*/) const {}
 };
 
 }  // namespace kvorum::consul

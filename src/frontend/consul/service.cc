@@ -57,6 +57,14 @@ Service::Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& 
   timer_.every(std::chrono::milliseconds(250));
 }
 
+void Service::count_in(Counters& counters) {
+  sample_timer_.emplace(loop_, [this, &counters] {
+    counters.blocking_queries = waits_.size();
+    for (const auto& part : parts_) part->sample(counters);
+  });
+  sample_timer_->every(std::chrono::milliseconds(250));
+}
+
 std::vector<client::Mirror::Source> Service::sources() const {
   std::vector<client::Mirror::Source> all;
   for (const auto& part : parts_) std::ranges::move(part->sources(), std::back_inserter(all));

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/mailbox.h"
@@ -23,6 +24,8 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
           const Config& config, net::HttpOptions options);
 
   Status listen(const net::Address& address) { return server_.listen(address); }
+  // Keeps the gauges of `counters` current, which must outlive the service.
+  void count_in(Counters& counters);
   // After the loop's last run.
   void close() { server_.close(); }
 
@@ -51,6 +54,7 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   net::HttpServer server_;
   net::Timer timer_{loop_, [this] { notice_isolation(); }};
   net::Timer wake_timer_{loop_, [this] { wake_some(); }};
+  std::optional<net::Timer> sample_timer_;
   bool isolated_ = false;
 };
 

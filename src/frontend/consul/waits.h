@@ -26,6 +26,8 @@ class Waits {
   // Does nothing if there is no such id.
   void remove(uint64_t id);
 
+  size_t size() const { return waiters_.size(); }
+
   void note_change(std::string_view name);
   void note_change_of_all();
   // Wakes one of those that the noted changes concern. False if none is left.

@@ -99,10 +99,6 @@ void TcpClients::close_all() {
   for (const auto& [connection, client] : clients_) connection->close_now();
 }
 
-size_t TcpClients::held_bytes() const {
-  return loop_.connections().held_bytes();
-}
-
 // Only the zone transfer of a secondary leaves more than two messages unsent.
 std::vector<net::MemoryHolders::Holder> TcpClients::holders() const {
   std::vector<Holder> holders;

@@ -27,7 +27,6 @@ class TcpClients final : public net::MemoryHolders, private net::ConnectionHandl
   void close_idle();
   void close_all();
 
-  size_t held_bytes() const override;
   std::vector<Holder> holders() const override;
   std::optional<std::string> evict(uint64_t id) override;
 

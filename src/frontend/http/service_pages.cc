@@ -106,7 +106,7 @@ class ServicePage final : public RegistryPage {
  private:
   struct Summary {
     std::array<size_t, 3> counts{};  // by health
-    JudgedInstance worst;           // among equals, the one that failed last
+    JudgedInstance worst;            // among equals, the one that failed last
     std::pair<client::Health, uint64_t> rank{};
     size_t bytes = 0;
     bool left_out = false;
@@ -176,7 +176,8 @@ class InstancePage final : public RegistryPage {
   void add_row(JudgedInstance instance) override {
     if (instance.health < filter().least) return;
     const auto matches = [this](std::string_view text) { return filter().matches(text); };
-    const bool is_wanted = matches(instance.name) || matches(instance.id) || matches(instance.node) || matches(instance.endpoint.text()) ||
+    const bool is_wanted = matches(instance.name) || matches(instance.id) ||
+                           matches(instance.node) || matches(instance.endpoint.text()) ||
                            std::ranges::any_of(instance.details.tags, matches);
     if (is_wanted && filter().shows(total_++)) rows_.push_back(std::move(instance));
   }
@@ -187,7 +188,8 @@ class InstancePage final : public RegistryPage {
     reply_with_outputs(shown, [this] {
       std::string items;
       for (const JudgedInstance& row : rows_) append_item(items, json_instance(row));
-      return fmt::format(R"({{"total":{},"failing":{},"left_out":{},"rows":[{}]}})", total_, failing(), left_out_, items);
+      return fmt::format(R"({{"total":{},"failing":{},"left_out":{},"rows":[{}]}})", total_,
+                         failing(), left_out_, items);
     });
   }
 

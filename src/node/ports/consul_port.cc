@@ -7,7 +7,6 @@
 #include "frontend/consul/service.h"
 #include "node/certificates.h"
 #include "node/ports/listening.h"
-#include "node/ports/port_memory.h"
 #include "node/ports/registry_access.h"
 #include "node/ports/registry_thread.h"
 #include "node/ports/relayed_clients.h"
@@ -41,10 +40,14 @@ ConsulPort::ConsulPort(NodeServices& node, RegistryThread& thread, const Certifi
   net::HttpOptions options;
   options.connections_max = config_->consul.max_connections;
   options.describe_error = consul::describe_http_error;
+  options.on_reply = [this](int status) {
+    ++counters_->replies.at(static_cast<size_t>(status / 100));
+  };
   if (config_->consul.tls) options.tls = [&certificates] { return certificates.for_http(); };
   service_ = std::make_unique<consul::Service>(
       thread.loop(), thread.registry(), static_cast<Backend&>(*this), *config_, std::move(options));
-  memory_ = std::make_unique<PortMemory>(node, "Consul", thread.loop(), service_->connections());
+  service_->count_in(*counters_);
+  thread.memory().add("Consul", service_->connections());
 }
 
 ConsulPort::~ConsulPort() {

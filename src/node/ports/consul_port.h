@@ -6,6 +6,7 @@
 
 #include "config/config.h"
 #include "frontend/consul/backend.h"
+#include "frontend/consul/counters.h"
 
 namespace kvorum::consul {
 class Service;
@@ -14,7 +15,6 @@ class Service;
 namespace kvorum::server {
 
 class Certificates;
-class PortMemory;
 class RegistryThread;
 struct NodeServices;
 
@@ -24,6 +24,7 @@ class ConsulPort final : private consul::Backend {
   ~ConsulPort() override;
 
   Status listen();
+  std::shared_ptr<const consul::Counters> counters() const { return counters_; }
   // After the thread has stopped.
   void close();
 
@@ -42,8 +43,8 @@ class ConsulPort final : private consul::Backend {
 
   NodeServices& node_;
   const std::shared_ptr<const Config> config_;
+  const std::shared_ptr<consul::Counters> counters_ = std::make_shared<consul::Counters>();
   std::unique_ptr<consul::Service> service_;
-  std::unique_ptr<PortMemory> memory_;
 };
 
 }  // namespace kvorum::server

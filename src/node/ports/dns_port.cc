@@ -6,7 +6,6 @@
 #include "base/secret_spellings.h"
 #include "frontend/dns/service.h"
 #include "node/ports/listening.h"
-#include "node/ports/port_memory.h"
 #include "node/ports/registry_thread.h"
 #include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
@@ -29,7 +28,7 @@ Status DnsPort::listen(RegistryThread& thread) {
   if (!settings) return tl::unexpected(settings.error());
   service_ = std::make_unique<dns::Service>(thread.loop(), static_cast<Backend&>(*this),
                                             std::move(*settings));
-  memory_ = std::make_unique<PortMemory>(node_, "DNS", thread.loop(), service_->connections());
+  thread.memory().add("DNS", service_->connections());
   const auto opened = listen_on(options_.bind, options_.port, [this](const net::Address& address) {
     return service_->listen(address);
   });

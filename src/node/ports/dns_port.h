@@ -16,7 +16,6 @@ struct Counters;
 
 namespace kvorum::server {
 
-class PortMemory;
 class RegistryThread;
 struct NodeServices;
 
@@ -46,7 +45,6 @@ class DnsPort final : private dns::Backend {
   NodeServices& node_;
   const Config::Dns options_;
   std::unique_ptr<dns::Service> service_;
-  std::unique_ptr<PortMemory> memory_;
 };
 
 }  // namespace kvorum::server

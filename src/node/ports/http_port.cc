@@ -48,8 +48,10 @@ HttpPort::HttpPort(NodeServices& node, const Certificates& certificates,
       looked_at_(node.clock.monotonic()),
       loops_(node.loops.size()),
       service_(*this, http_options(config_->http, certificates), config_->http.hosts),
-      memory_(node, "HTTP", service_.loop(), service_.connections()),
-      scrape_timer_(service_.loop(), [this] { finish_scrapes(); }) {}
+      memory_(node, service_.loop()),
+      scrape_timer_(service_.loop(), [this] { finish_scrapes(); }) {
+  memory_.add("HTTP", service_.connections());
+}
 
 Status HttpPort::check(const Config::Http& options) {
   if (!options.tls && options.auth_clients != ClientCertificates::kOff) {

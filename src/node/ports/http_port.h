@@ -23,6 +23,12 @@ class HttpPort final : private http::Backend {
   Status listen();
   // Before start().
   void report(std::shared_ptr<const dns::Counters> counters) { samples_.dns = std::move(counters); }
+  void report(std::shared_ptr<const consul::Counters> counters) {
+    samples_.consul = std::move(counters);
+  }
+  void report(std::shared_ptr<const RegistryCounters> counters) {
+    samples_.registry = std::move(counters);
+  }
   void start() { service_.start(); }
   void stop() { service_.stop(); }
   // Call this regularly. It samples the raft stage, and shows that the control loop is alive.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "client/instance_details.h"
 #include "frontend/http/metrics_text.h"
 #include "raft/configuration.h"
 #include "replica/archive_feed.h"
@@ -183,6 +184,40 @@ void dns_metrics(http::MetricsText& out, const dns::Counters& counters) {
   out.sample(http::label("type", "IXFR"), counters.ixfr.get());
 }
 
+void consul_metrics(http::MetricsText& out, const consul::Counters& counters) {
+  out.begin("consul_requests_total", "counter", "Answered requests of the Consul port.");
+  for (size_t digit = 2; digit < counters.replies.size(); ++digit) {
+    out.sample(http::label("status", fmt::format("{}xx", digit)), counters.replies[digit]);
+  }
+  out.gauge("consul_blocking_queries", counters.blocking_queries,
+            "Queries that wait for a change.");
+  out.gauge("consul_sessions", counters.sessions, "Sessions in the cluster.");
+}
+
+void registry_metrics(http::MetricsText& out, const RegistryCounters& counters) {
+  out.gauge("registry_loaded", counters.loaded ? 1 : 0, "Whether this node holds the registry.");
+  out.begin("registry_instances", "gauge", "Instances by their health, including their node's.");
+  for (size_t i = 0; i < counters.instances.size(); ++i) {
+    const std::string_view health = client::name_of(static_cast<client::Health>(i));
+    out.sample(http::label("health", health), counters.instances[i]);
+  }
+  out.gauge("registry_failed_nodes", counters.failed_nodes, "Nodes with a critical serfHealth.");
+}
+
+void probe_metrics(http::MetricsText& out, const checks::Counters& counters) {
+  out.begin("checks_probes_total", "counter", "Probes of health checks that have ended.");
+  out.sample(http::label("result", "passing"), counters.passing);
+  out.sample(http::label("result", "warning"), counters.warning);
+  out.sample(http::label("result", "critical"), counters.critical);
+  out.sample(http::label("result", "none"), counters.without_result);
+  out.begin("checks_probe_seconds_total", "counter", "The time that these probes took.");
+  out.seconds({}, std::chrono::microseconds(counters.duration_us.load()));
+  out.gauge("checks_scheduled", counters.scheduled, "Checks that this node probes.");
+  out.gauge("checks_running", counters.running, "Probes in progress.");
+  out.begin("checks_delay_seconds", "gauge", "How long the most overdue probe has waited.");
+  out.seconds({}, std::chrono::milliseconds(counters.delay_ms.load()));
+}
+
 void duration_metrics(http::MetricsText& out, const replica::NodeState& state,
                       const LoopStats& stats) {
   const auto add = [&](std::string_view name, const DurationHistogram& times, const char* help) {
@@ -216,6 +251,9 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   client_metrics(out, config, samples.loops);
   error_metrics(out, samples.loops);
   dns_metrics(out, *samples.dns);
+  consul_metrics(out, *samples.consul);
+  registry_metrics(out, *samples.registry);
+  probe_metrics(out, samples.registry->probes);
   duration_metrics(out, node.state, samples.loops);
   return out.text();
 }

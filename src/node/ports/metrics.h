@@ -5,8 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "frontend/consul/counters.h"
 #include "frontend/dns/counters.h"
 #include "node/certificates.h"
+#include "node/ports/registry_counters.h"
 #include "raft/core.h"
 #include "server/loop_stats.h"
 #include "server/node_services.h"
@@ -21,6 +23,9 @@ struct MetricSamples {
   storage::StoreStats store;
   std::vector<Certificates::Expiry> certificates;
   std::shared_ptr<const kvorum::dns::Counters> dns = std::make_shared<kvorum::dns::Counters>();
+  std::shared_ptr<const kvorum::consul::Counters> consul =
+      std::make_shared<kvorum::consul::Counters>();
+  std::shared_ptr<const RegistryCounters> registry = std::make_shared<RegistryCounters>();
   uint64_t unresponsive_parts = 0;
   bool ready = false;
 };

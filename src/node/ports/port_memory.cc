@@ -3,28 +3,34 @@
 #include <fmt/format.h>
 
 #include "base/logger.h"
+#include "net/connection_set.h"
 #include "server/client/loop_group.h"
 
 namespace kvorum::server {
 
-PortMemory::PortMemory(NodeServices& node, std::string_view protocol, net::EventLoop& loop,
-                       net::MemoryHolders& connections)
+PortMemory::PortMemory(NodeServices& node, net::EventLoop& loop)
     : node_(node),
-      protocol_(protocol),
-      connections_(connections),
+      loop_(loop),
       settings_(node.settings),
       mailbox_(kUnboundedMailbox, loop.waker()) {
   node.client_memory.join(*this);
   loop.host(*this);
   loop.on_turn_end([this] { check(); });
+}
+
+void PortMemory::add(std::string_view protocol, net::MemoryHolders& connections) {
+  ports_.push_back({protocol, &connections});
   connections.on_growth = [this] { check(); };
   connections.prepare_claim = [this](size_t bytes) { return prepare_claim(bytes); };
-  connections.on_refusal = [this](size_t bytes) { note_refusal(bytes); };
+  connections.on_refusal = [this, protocol](size_t bytes) { note_refusal(protocol, bytes); };
 }
 
 void PortMemory::check() {
-  node_.client_memory.report(*this, connections_.held_bytes() + connections_.claimed_bytes(),
-                             pending_bytes_max_of(settings_.get()));
+  size_t bytes = loop_.connections().held_bytes();
+  for (const Port& port : ports_) {
+    bytes += port.connections->held_bytes() + port.connections->claimed_bytes();
+  }
+  node_.client_memory.report(*this, bytes, pending_bytes_max_of(settings_.get()));
 }
 
 // A client that does not read must not keep others from getting their replies.
@@ -34,31 +40,43 @@ net::MemoryHolders::Budget PortMemory::prepare_claim(size_t bytes) {
     check();
     const size_t used = node_.client_memory.bytes();
     const bool fits = used + bytes <= net::claimable_bytes(bytes_max);
-    const auto stalled = fits ? std::nullopt : connections_.stalled_reader();
-    if (!stalled) return {bytes_max, used};
-    close({.session_id = stalled->id, .bytes = stalled->bytes});
+    if (fits || !close_stalled_reader()) return {bytes_max, used};
   }
 }
 
+bool PortMemory::close_stalled_reader() {
+  for (uint32_t slot = 0; slot < ports_.size(); ++slot) {
+    const auto stalled = ports_[slot].connections->stalled_reader();
+    if (!stalled) continue;
+    close({.session_id = stalled->id, .slot = slot, .bytes = stalled->bytes});
+    return true;
+  }
+  return false;
+}
+
 std::vector<Holder> PortMemory::holders() const {
+  using enum Holder::Kind;
   std::vector<Holder> holders;
-  for (const auto& [id, bytes, trusted] : connections_.holders()) {
-    holders.push_back({id, 0, trusted ? Holder::Kind::kClient : Holder::Kind::kStranger, bytes});
+  for (uint32_t slot = 0; slot < ports_.size(); ++slot) {
+    for (const auto& [id, bytes, trusted] : ports_[slot].connections->holders()) {
+      holders.push_back({id, slot, trusted ? kClient : kStranger, bytes});
+    }
   }
   return holders;
 }
 
 // A client loop writes the warning, because the port's thread must not wait for the disk.
 void PortMemory::close(const Holder& holder) {
-  const std::optional<std::string> address = connections_.evict(holder.session_id);
+  const Port& port = ports_[holder.slot];
+  const std::optional<std::string> address = port.connections->evict(holder.session_id);
   if (!address) return;
   node_.loops.loop(0).post_task(
-      [name = fmt::format("{} client {}", protocol_, *address),
+      [name = fmt::format("{} client {}", port.protocol, *address),
        bytes = holder.bytes](ClientLoop& loop) { loop.memory().note_closed(name, bytes); });
 }
 
-void PortMemory::note_refusal(size_t bytes) {
-  node_.loops.loop(0).post_task([protocol = protocol_, bytes](ClientLoop& loop) {
+void PortMemory::note_refusal(std::string_view protocol, size_t bytes) {
+  node_.loops.loop(0).post_task([protocol, bytes](ClientLoop& loop) {
     log_warning(
         "the {} port refuses a reply of at least {} bytes: it does not fit into "
         "server.max_pending_bytes",

@@ -1,6 +1,7 @@
-// PortMemory: the part of the HTTP, Consul or DNS port in server.max_pending_bytes: what its
-// connections hold, and the replies that it is building. Create it before the port's loop runs, and
-// destroy it when no thread of the node reports memory any more.
+// PortMemory: the part that the HTTP, Consul or DNS ports of one event loop have in
+// server.max_pending_bytes: what their connections hold, and the replies that they are building.
+// Create it before the loop runs, and destroy it when no thread of the node reports memory any
+// more.
 #pragma once
 
 #include <functional>
@@ -19,22 +20,29 @@ struct NodeServices;
 
 class PortMemory final : private ClientMemory::Share, private Stage {
  public:
-  // `protocol` is a literal, for the logger.
-  PortMemory(NodeServices& node, std::string_view protocol, net::EventLoop& loop,
-             net::MemoryHolders& connections);
+  PortMemory(NodeServices& node, net::EventLoop& loop);
+
+  // Before the loop runs. `protocol` is a literal, for the logger.
+  void add(std::string_view protocol, net::MemoryHolders& connections);
 
  private:
+  struct Port {
+    std::string_view protocol;
+    net::MemoryHolders* connections;
+  };
+
   void post(std::function<void()> task) override { mailbox_.post(std::move(task)); }
   std::vector<Holder> holders() const override;
   void close(const Holder& holder) override;
   bool drain() override;
   void check();
   net::MemoryHolders::Budget prepare_claim(size_t bytes);
-  void note_refusal(size_t bytes);
+  bool close_stalled_reader();
+  void note_refusal(std::string_view protocol, size_t bytes);
 
   NodeServices& node_;
-  const std::string_view protocol_;
-  net::MemoryHolders& connections_;
+  net::EventLoop& loop_;
+  std::vector<Port> ports_;  // by Holder::slot
   SettingsView settings_;
   // One relief at a time posts to it, at most once for each connection.
   Mailbox<std::function<void()>> mailbox_;

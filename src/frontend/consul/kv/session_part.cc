@@ -79,6 +79,7 @@ class SessionPart final : public Part {
   void clear() override;
   void apply(const client::Change& change) override;
   void commit(bool loaded) override;
+  void sample(Counters& counters) const override { counters.sessions = known_.size(); }
   void apply_record(const std::string& id, const client::Change& change);
   Known& touch(const std::string& id);
   Status test(const SessionCondition& condition) const;

@@ -1,6 +1,7 @@
 #include "frontend/consul/registry/queries.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/sip_hash.h"
 #include "frontend/consul/exchange.h"
@@ -60,6 +61,9 @@ class Query {
   // Appends an element of a list, or a member of an object, if the filter accepts it.
   void add(FunctionRef<void()> render, std::optional<std::string_view> name = std::nullopt);
   void add_check(const ShownCheck& shown);
+  void add_health_entry(const Record& instance);
+  // Replies with the list of what `add_all` adds. That may be called twice: see `least_bytes_`.
+  void finish_list(FunctionRef<void()> add_all);
   void visit_visible_checks(const Node& node, VisitCheck visit) const;
   ByName<client::ServiceSummary> selected_summary();
   void node_with_services(bool by_id);
@@ -74,6 +78,9 @@ class Query {
   Renderer render_;
   std::string& out_ = render_.out;
   net::ReplyBody body_{exchange_.memory()};  // what precedes `out_`
+  // While this is set, elements are only measured, which is much faster than rendering them. So a
+  // list that is far too long is refused without holding up the thread.
+  std::optional<size_t> least_bytes_;
   const Filter filter_;
   Filter node_meta_;
   std::vector<std::string> tags_;
@@ -119,7 +126,27 @@ void Query::add(FunctionRef<void()> render, std::optional<std::string_view> name
 }
 
 void Query::add_check(const ShownCheck& shown) {
-  add([&] { render_.check(shown); });
+  if (!least_bytes_) return add([&] { render_.check(shown); });
+  *least_bytes_ += least_bytes_of(shown);
+}
+
+void Query::add_health_entry(const Record& instance) {
+  if (!least_bytes_) return add([&] { render_.health_entry(instance); });
+  *least_bytes_ += least_bytes_of(instance);
+  const auto measure = [this](const ShownCheck& shown) { add_check(shown); };
+  visit_checks(instance, measure);
+  if (const Record* node = node_record_of(instance)) visit_checks(*node, measure);
+}
+
+void Query::finish_list(FunctionRef<void()> add_all) {
+  if (filter_.accepts_all()) {
+    least_bytes_ = 0;
+    add_all();
+    body_.expect(*std::exchange(least_bytes_, std::nullopt));
+  }
+  out_ += '[';
+  if (!body_.is_refused()) add_all();
+  finish("]");
 }
 
 void Query::visit_visible_checks(const Node& node, VisitCheck visit) const {
@@ -217,31 +244,30 @@ void Query::health_service() {
   const auto passes = [this](const Record& instance) {
     return registry_.health_of(instance) == client::Health::kPassing;
   };
-  out_ += '[';
-  for (const Record* instance : registry_.instances_of(argument_)) {
-    if (!selects(*instance) || (*only_passing && !passes(*instance))) continue;
-    add([&] { render_.health_entry(*instance); });
-  }
-  finish("]");
+  finish_list([&] {
+    for (const Record* instance : registry_.instances_of(argument_)) {
+      if (selects(*instance) && (!*only_passing || passes(*instance))) add_health_entry(*instance);
+    }
+  });
 }
 
 void Query::health_checks() {
   if (blocks(service_topic(argument_))) return;
-  out_ += '[';
-  for (const Record* instance : registry_.instances_of(argument_)) {
-    if (!selects(*instance)) continue;
-    visit_checks(*instance, [this](const ShownCheck& shown) { add_check(shown); });
-  }
-  finish("]");
+  finish_list([&] {
+    for (const Record* instance : registry_.instances_of(argument_)) {
+      if (!selects(*instance)) continue;
+      visit_checks(*instance, [this](const ShownCheck& shown) { add_check(shown); });
+    }
+  });
 }
 
 void Query::health_node() {
   if (blocks(node_topic(argument_))) return;
-  out_ += '[';
-  if (const Node* node = registry_.node(argument_)) {
-    visit_visible_checks(*node, [this](const ShownCheck& shown) { add_check(shown); });
-  }
-  finish("]");
+  finish_list([&] {
+    if (const Node* node = registry_.node(argument_)) {
+      visit_visible_checks(*node, [this](const ShownCheck& shown) { add_check(shown); });
+    }
+  });
 }
 
 void Query::health_state() {
@@ -251,17 +277,17 @@ void Query::health_state() {
   const auto add_in_state = [&](const ShownCheck& shown) {
     if (is_any || client::name_of(shown.state.health) == argument_) add_check(shown);
   };
-  out_ += '[';
-  if (only_failing) {
-    for (const Record* record : registry_.failing()) {
-      if (selects(*record)) visit_checks(*record, add_in_state);
+  finish_list([&] {
+    if (only_failing) {
+      for (const Record* record : registry_.failing()) {
+        if (selects(*record)) visit_checks(*record, add_in_state);
+      }
+    } else {
+      for (const auto& [name, node] : registry_.nodes()) {
+        if (selects(node)) visit_visible_checks(node, add_in_state);
+      }
     }
-  } else {
-    for (const auto& [name, node] : registry_.nodes()) {
-      if (selects(node)) visit_visible_checks(node, add_in_state);
-    }
-  }
-  finish("]");
+  });
 }
 
 // The agent

@@ -15,6 +15,12 @@ std::string_view or_else(std::string_view text, std::string_view otherwise) {
   return text.empty() ? otherwise : text;
 }
 
+size_t name_and_tag_bytes(const Record& record) {
+  size_t bytes = record.service.size() + record.id.size();
+  for (const std::string_view tag : record.tags) bytes += tag.size() + 2;
+  return bytes;
+}
+
 }  // namespace
 
 void visit_checks(const Record& record, VisitCheck visit) {
@@ -31,8 +37,7 @@ void visit_checks(const Record& record, VisitCheck visit) {
   }
   // Each check repeats the names and tags of its record, so 16 KiB could become many megabytes.
   constexpr size_t kRepeatedBytesMax = 128 << 10;
-  size_t repeated = record.node.size() + record.service.size() + 2 * record.id.size();
-  for (const std::string_view tag : record.tags) repeated += tag.size() + 3;
+  const size_t repeated = record.node.size() + record.id.size() + name_and_tag_bytes(record);
   size_t room = std::max<size_t>(kRepeatedBytesMax / std::max<size_t>(repeated, 1), 1);
   if (record.checks.size() <= room) {
     for (const RecordCheck& check : record.checks) {
@@ -59,6 +64,18 @@ void visit_checks(const Node& node, VisitCheck visit) {
 void visit_agent_check(const Node& node, VisitCheck visit) {
   const RecordCheck serf{.id = kAgentCheck, .name = "Serf Health Status"};
   visit({node.name, nullptr, serf, {client::Health::kPassing, "Agent alive and reachable"}});
+}
+
+size_t least_bytes_of(const ShownCheck& shown) {
+  constexpr size_t kMemberBytes = 170;
+  const size_t bytes = kMemberBytes + shown.node.size() + shown.check.id.size();
+  const bool is_of_instance = shown.owner != nullptr && !shown.owner->is_node();
+  return is_of_instance ? bytes + name_and_tag_bytes(*shown.owner) : bytes;
+}
+
+size_t least_bytes_of(const Record& instance) {
+  constexpr size_t kMemberBytes = 350;
+  return kMemberBytes + name_and_tag_bytes(instance) + instance.meta.size();
 }
 
 // Values

@@ -24,6 +24,10 @@ void visit_checks(const Record& record, VisitCheck visit);
 void visit_checks(const Node& node, VisitCheck visit);
 void visit_agent_check(const Node& node, VisitCheck visit);
 
+// Lower bounds for the text of a check, and for that of a health entry without its checks.
+size_t least_bytes_of(const ShownCheck& shown);
+size_t least_bytes_of(const Record& instance);
+
 class Renderer {
  public:
   // `own_host` is the address of the common node.
