@@ -83,6 +83,8 @@ class System:
         self.checks.contains("ldconfig has run", self.run("ldconfig", "-p"), "libkvorum.so.1")
         shlibs = self.run("dpkg-query", "--control-show", "kvorum", "shlibs")
         self.checks.contains("packages can depend on the library", shlibs, "libkvorum 1 kvorum")
+        enabled = list(self.root.glob("etc/systemd/system/*.wants/kvorum*"))
+        self.checks.equal("no service is enabled", enabled, [])
         self.check_permissions()
         self.edit_port()
         with self.service() as client:
@@ -103,6 +105,7 @@ class System:
         self.checks.that("removing keeps the configuration", self.configuration.exists())
 
     def purge(self):
+        (self.root / "var/lib/kvorum-agent/registrations").mkdir(parents=True)
         output = self.run("dpkg", "--purge", "kvorum")
         kept = {"/var/lib/kvorum", "/var/lib/kvorum-backups"}
         self.checks.equal("purging leaves only data and backups", self.traces(), kept)

@@ -66,12 +66,24 @@ def traced_calls(prefix):
     return set(re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.MULTILINE))
 
 
-def check_unit(checks, prefix):
-    unit = prefix / "lib/systemd/system/kvorum.service"
+def verified_unit(checks, prefix, name):
+    unit = prefix / "lib/systemd/system" / name
     program = settings(unit, "ExecStart")[0].split()[0]
-    checks.equal("the unit starts the installed program", program, f"{prefix}/bin/kvorum")
+    checks.equal(f"{name} starts the installed program", program, f"{prefix}/bin/kvorum")
     warnings = run("systemd-analyze", "verify", "--man=no", unit)
-    checks.that("systemd accepts the unit", unit.name not in warnings, warnings)
+    checks.that(f"systemd accepts {name}", name not in warnings, warnings)
+    return unit
+
+
+def check_agent_unit(checks, prefix):
+    allowed = allowed_calls(verified_unit(checks, prefix, "kvorum-agent.service"))
+    node_calls = allowed_calls(prefix / "lib/systemd/system/kvorum.service")
+    script_calls = {"clone3", "execve", "setsid", "close_range", "pidfd_open", "kill", "wait4"}
+    checks.equal("the agent may run scripts", (node_calls | script_calls) - allowed, set())
+
+
+def check_unit(checks, prefix):
+    unit = verified_unit(checks, prefix, "kvorum.service")
     used = traced_calls(prefix)
     checks.contains("the trace covers writes", used, "fdatasync")
     checks.equal("the filter allows every system call", used - allowed_calls(unit), set())
@@ -83,7 +95,7 @@ def main():
     checks = harness.Checks()
     with tempfile.TemporaryDirectory(prefix="kvorum-test-") as folder:
         run("cmake", "--install", BUILD_TREE, "--prefix", folder)
-        for check in (check_manual, check_completion, check_unit):
+        for check in (check_manual, check_completion, check_unit, check_agent_unit):
             check(checks, pathlib.Path(folder))
     return checks.finish()
 

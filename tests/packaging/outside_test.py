@@ -35,6 +35,12 @@ def package(checks, folder):
     run(root / "usr/bin/kvorum", "--config", root / "etc/kvorum/kvorum.yaml", "--check-config")
     unit = (root / "lib/systemd/system/kvorum.service").read_text()
     checks.contains("the unit starts the packaged program", unit, "ExecStart=/usr/bin/kvorum ")
+    agent = root / "lib/systemd/system/kvorum-agent.service"
+    checks.contains("the agent's unit", agent.read_text(), "ExecStart=/usr/bin/kvorum agent ")
+    (flags,) = re.findall(r"(?m)^EnvironmentFile=-/(.*)", agent.read_text())
+    checks.contains("the agent's flags", (root / flags).read_text(), "AGENT_FLAGS=")
+    checks.contains("they survive upgrades", (root / "DEBIAN/conffiles").read_text(), flags)
+    checks.that("the agent's folder exists", (root / "etc/kvorum/agent.d").is_dir())
     owners = {line.split()[1] for line in run("dpkg-deb", "--contents", built).splitlines()}
     checks.equal("root owns all files", owners, {"root/root"})
     return root / "usr", harness.ROOT

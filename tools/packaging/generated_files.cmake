@@ -1,4 +1,4 @@
-# Writes the systemd unit and the man page. This runs during the installation because both contain
+# Writes the systemd units and the man page. This runs during the installation because they contain
 # paths, and `cmake --install --prefix` and cpack choose the prefix only then. Also adapts the manual.
 
 get_filename_component(kvorum_prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
@@ -36,3 +36,4 @@ execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/help-to-man" "${kvorum_binary
 string(TIMESTAMP kvorum_date "%Y-%m-%d" UTC)
 kvorum_install_template(kvorum.1 "${kvorum_mandir}/man1")
 kvorum_install_template(kvorum.service lib/systemd/system)
+kvorum_install_template(kvorum-agent.service lib/systemd/system)

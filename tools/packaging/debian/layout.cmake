@@ -3,7 +3,8 @@
 
 set(root "${CPACK_TEMPORARY_DIRECTORY}")
 file(COPY "${CMAKE_CURRENT_LIST_DIR}/kvorum.yaml" DESTINATION "${root}/etc/kvorum")
-file(MAKE_DIRECTORY "${root}/lib")
+file(COPY "${CMAKE_CURRENT_LIST_DIR}/kvorum-agent" DESTINATION "${root}/etc/default")
+file(MAKE_DIRECTORY "${root}/lib" "${root}/etc/kvorum/agent.d")
 file(RENAME "${root}/usr/lib/systemd" "${root}/lib/systemd")
 file(RENAME "${root}/usr/share/zsh/site-functions" "${root}/usr/share/zsh/vendor-completions")
 
