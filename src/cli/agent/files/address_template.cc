@@ -285,7 +285,8 @@ class Pipeline {
     if (name == "sort") return sort_by(first, chosen_);
     if (name == "unique" && (first == "name" || first == "address")) {
       const auto member = first == "name" ? &InterfaceAddress::name : &InterfaceAddress::address;
-      chosen_.erase(std::ranges::unique(chosen_, {}, member).begin(), chosen_.end());
+      const auto is_same = [&](auto& left, auto& right) { return left.*member == right.*member; };
+      chosen_.erase(std::unique(chosen_.begin(), chosen_.end(), is_same), chosen_.end());
       return ok();
     }
     const auto count = parse_number<uint16_t>(first);

@@ -116,7 +116,9 @@ Status Merged::add_section(const std::string& file, const std::string& prefix, c
 const Merged::Setting& Merged::find(std::string_view names) const {
   for (const std::string& name : split_at(names, " ")) {
     const auto found = settings_.find(name);
-    if (found != settings_.end() && found->second.value != "") return found->second;
+    if (found == settings_.end()) continue;
+    const auto* text = found->second.value.get_ptr<const std::string*>();
+    if (text == nullptr || !text->empty()) return found->second;
   }
   return missing_;
 }

@@ -27,7 +27,7 @@ class Merged {
 
  private:
   struct Setting {
-    Json value;
+    Json value = Json::value_t::null;
     std::string origin;
   };
 
