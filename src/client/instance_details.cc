@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "base/file_text.h"
 #include "client/instance.h"
@@ -158,6 +159,7 @@ std::vector<Check> checks_in(const Members& instance, bool from_consul, std::str
   std::vector<Check> checks;
   const nlohmann::json* list = instance.find("checks");
   if (list == nullptr) return checks;
+  std::set<std::string> ids;
   for (const nlohmann::json& object : *list) {
     if (!list->is_array() || !object.is_object()) {
       instance.ignore("checks", "a list of objects");
@@ -168,7 +170,7 @@ std::vector<Check> checks_in(const Members& instance, bool from_consul, std::str
     if (!check) continue;
     read_check_settings(members, from_consul, *check);
     if (check->id.empty()) check->id = std::to_string(checks.size() + 1);
-    if (std::ranges::find(checks, check->id, &Check::id) == checks.end()) {
+    if (ids.insert(check->id).second) {
       checks.push_back(std::move(*check));
     } else {
       instance.ignore("checks", R"(a different "id" for each)");

@@ -137,6 +137,14 @@ class Sizes(unittest.TestCase):
         self.assertEqual(len(self.agent.get("/v1/health/service/tags").json), 10)
         self.assertEqual(self.agent.get("/v1/health/service/tags?passing").json, [])
 
+    def test_the_ids_of_checks_do_not_multiply_a_long_key(self):
+        self.start()
+        value = json.dumps({"host": "h", "port": 1, "checks": [{"ttl_ms": 9}] * 900})
+        self.redis.call("MSET", "services/web/" + "k" * 60_000, value, "services/web/a", value)
+        ids = [each["CheckID"] for each in self.agent.get("/v1/health/checks/web").json]
+        self.assertEqual(sum(each.startswith("service:web/a:") for each in ids), 900)
+        self.assertTrue(len(ids) > 900 and max(map(len, ids)) < 100)
+
 
 if __name__ == "__main__":
     unittest.main()

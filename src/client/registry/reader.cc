@@ -58,30 +58,30 @@ void RegistryReader::forget_silent_nodes() {
 }
 
 std::optional<JudgedInstance> RegistryReader::judge(const Item& item, const std::string& value,
-                                                    bool is_member) {
+                                                    bool is_member) const {
+  const auto& [key, element] = item;
   for (const std::string& prefix : model_.prefixes()) {
-    if (!item.first.starts_with(prefix)) continue;
-    const std::string_view path = std::string_view(item.first).substr(prefix.size());
-    if (path.starts_with(kHealthFolder) || path.starts_with(kNodesFolder)) return std::nullopt;
+    if (!key.starts_with(prefix)) continue;
+    if (std::string_view(key).substr(prefix.size()).starts_with(kHealthFolder)) break;
+    Record::Source source{key, prefix.size(), value};
+    if (element) source.holder = is_member ? Record::Holder::kMember : Record::Holder::kField;
+    if (element && !is_member) source.field = *element;
+    Record::Parsed parsed;
+    const std::unique_ptr<Record> record = Record::parse(model_.layout(), source, &parsed);
+    if (record == nullptr || !record->is_instance()) break;
+    model_.find_states(*record);
+    return describe(*record, std::move(parsed));
   }
-  Change change{.kind = Change::Kind::kSet, .item = item, .value = value, .is_member = is_member};
-  added_ = nullptr;
-  model_.apply(change);
-  if (added_ == nullptr) return std::nullopt;
-  std::optional<JudgedInstance> instance;
-  if (added_->is_instance()) instance = describe(*added_);
-  change.kind = Change::Kind::kRemove;
-  model_.apply(change);
-  return instance;
+  return std::nullopt;
 }
 
-JudgedInstance RegistryReader::describe(const Record& record) const {
+JudgedInstance RegistryReader::describe(const Record& record, Record::Parsed parsed) const {
   const bool is_field = record.holder == Record::Holder::kField;
   const InstanceName name =
       InstanceName::of(record.key.substr(record.prefix_bytes), is_field ? record.element() : "")
           .value();
   JudgedInstance instance;
-  instance.endpoint = parse_endpoint(record.value).value();
+  instance.endpoint = std::move(parsed.endpoint);
   instance.service = name.service;
   instance.name =
       name.instance.empty() ? default_instance_name(instance.endpoint) : std::string(name.instance);
@@ -90,7 +90,7 @@ JudgedInstance RegistryReader::describe(const Record& record) const {
     instance.node = record.node;
   }
   instance.states = record.key_of("");
-  instance.details = InstanceDetails::of(record.value);
+  instance.details = std::move(parsed.details);
   instance.health = model_.health_of(record);
   if (instance.health > record.own_health) {
     instance.node_failure = failure_of_node(*model_.node(record.node)->record);

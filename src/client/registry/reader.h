@@ -1,6 +1,6 @@
 // RegistryReader: a short-lived Registry for those who read its keys with a caller's permissions.
-// It keeps the nodes and the states, but judges instances one at a time and forgets them, so its
-// memory does not grow with their values. No I/O; one thread.
+// It keeps the nodes and the states, but judges instances one at a time without keeping them, so
+// its memory does not grow with their values. No I/O; one thread.
 #pragma once
 
 #include <optional>
@@ -28,11 +28,9 @@ struct JudgedInstance {
   std::string node_failure;            // a sentence
 };
 
-class RegistryReader final : private Registry::Observer {
+class RegistryReader {
  public:
-  explicit RegistryReader(RegistryLayout layout) : model_(std::move(layout)) {
-    model_.observe(*this);
-  }
+  explicit RegistryReader(RegistryLayout layout) : model_(std::move(layout)) {}
 
   const Registry& model() const { return model_; }
   // The prefixes of the keys of the nodes, and of their states.
@@ -48,17 +46,16 @@ class RegistryReader final : private Registry::Observer {
 
   // For a string, a field of a hash, or a member of a set, which is then also the value. Nothing if
   // it is no instance.
-  std::optional<JudgedInstance> judge(const Item& item, const std::string& value, bool is_member);
+  std::optional<JudgedInstance> judge(const Item& item, const std::string& value,
+                                      bool is_member) const;
   std::optional<std::string_view> state(const JudgedInstance& instance,
                                         std::string_view leaf) const;
 
  private:
-  void added(const Record& record) override { added_ = &record; }
   std::vector<const Record*> silent_nodes() const;
-  JudgedInstance describe(const Record& record) const;
+  JudgedInstance describe(const Record& record, Record::Parsed parsed) const;
 
   Registry model_;
-  const Record* added_ = nullptr;
 };
 
 }  // namespace kvorum::client

@@ -36,8 +36,8 @@ std::string json_text(const RecordJson& value) {
 }
 
 // Spares most values the JSON parser. A name may have any letter case, and escapes.
-bool may_have_checks(const std::string& value) {
-  return strcasestr(value.c_str(), "checks") != nullptr || value.find("\\u") != std::string::npos;
+bool may_name(const std::string& value, const char* member) {
+  return strcasestr(value.c_str(), member) != nullptr || value.find("\\u") != std::string::npos;
 }
 
 // False unless a registration could have written the key.
@@ -74,7 +74,8 @@ bool read_node(const RegistryLayout& layout, const RecordJson& json, Record& rec
   return true;
 }
 
-bool read_instance(const RegistryLayout& layout, const Record::Source& source, Record& record) {
+bool read_instance(const RegistryLayout& layout, const Record::Source& source, Record& record,
+                   Endpoint& parsed) {
   const std::string_view path = record.key.substr(record.prefix_bytes);
   const auto endpoint = parse_endpoint(record.value);
   const auto name = InstanceName::of(path, source.field);
@@ -90,12 +91,21 @@ bool read_instance(const RegistryLayout& layout, const Record::Source& source, R
   record.address = record.keep(endpoint->host);
   record.port = endpoint->port;
   record.address_kind = endpoint->kind;
+  parsed = *endpoint;
   return true;
 }
 
-void read_details(Record& record) {
+// For a check of an instance that a Redis client has written. Many checks must not multiply a long
+// key.
+std::string check_id_prefix(const Record& record, size_t checks) {
+  constexpr size_t kRepeatedBytesMax = 128 << 10;
+  const bool is_short = record.id.size() * checks <= kRepeatedBytesMax;
+  return fmt::format("service:{}:", is_short ? std::string(record.id) : label_for(record.id));
+}
+
+InstanceDetails read_details(Record& record) {
   constexpr std::string_view kTypes[] = {"http", "tcp", "ttl", "", "grpc", "script"};
-  const auto details = InstanceDetails::of(record.value);
+  auto details = InstanceDetails::of(record.value);
   record.tags.reserve(details.tags.size());
   for (const std::string& tag : details.tags) record.tags.push_back(record.keep(tag));
   if (!details.meta.empty()) {
@@ -106,22 +116,28 @@ void read_details(Record& record) {
   record.weight = details.weight;
   record.warning_weight = details.warning_weight.value_or(details.weight);
   record.checks.reserve(details.checks.size());
+  const std::string id_prefix = check_id_prefix(record, details.checks.size());
   for (const Check& check : details.checks) {
-    const std::string id =
-        record.is_registered ? check.id : fmt::format("service:{}:{}", record.id, check.id);
-    record.checks.push_back({.id = record.keep(id),
-                             .leaf = record.keep(leaf_of(check)),
-                             .name = record.keep(check.name),
-                             .notes = record.keep(check.notes),
-                             .type = kTypes[static_cast<size_t>(check.kind)],
-                             .ttl_ms = check.ttl_ms,
-                             .kind = check.kind,
-                             .initial = check.initial,
-                             .is_probe = check.is_probe(),
-                             .is_of_catalog = check.kind == Check::Kind::kExternal,
-                             .deregisters = check.deregister_after_ms != 0});
+    const std::string_view id =
+        record.is_registered
+            ? record.keep(check.id)
+            : std::string_view(record.other_texts.emplace_front(id_prefix + check.id));
+    const std::string leaf = leaf_of(check);
+    record.checks.push_back(
+        {.id = id,
+         .leaf = id.ends_with(leaf) ? id.substr(id.size() - leaf.size()) : record.keep(leaf),
+         .name = record.keep(check.name),
+         .notes = record.keep(check.notes),
+         .type = kTypes[static_cast<size_t>(check.kind)],
+         .ttl_ms = check.ttl_ms,
+         .kind = check.kind,
+         .initial = check.initial,
+         .is_probe = check.is_probe(),
+         .is_of_catalog = check.kind == Check::Kind::kExternal,
+         .deregisters = check.deregister_after_ms != 0});
   }
   std::ranges::sort(record.checks, {}, &RecordCheck::id);
+  return details;
 }
 
 void read_consul_members(const RecordJson& json, Record& record) {
@@ -166,7 +182,8 @@ std::string Record::Source::place() const {
   return subject_of(key, endpoint ? default_instance_name(*endpoint) : "");
 }
 
-std::unique_ptr<Record> Record::parse(const RegistryLayout& layout, const Source& source) {
+std::unique_ptr<Record> Record::parse(const RegistryLayout& layout, const Source& source,
+                                      Parsed* parsed) {
   if (source.value.size() > kInstanceBytesMax) return nullptr;
   auto record = std::make_unique<Record>();
   record->place = source.place();
@@ -177,20 +194,24 @@ std::unique_ptr<Record> Record::parse(const RegistryLayout& layout, const Source
   record->holder = source.holder;
   const std::string_view path = source.key.substr(source.prefix_bytes);
   const bool is_among_nodes = path.starts_with(kNodesFolder);
-  if (!is_among_nodes && read_instance(layout, source, *record)) record->kind = Kind::kInstance;
-  const bool may_be_registered = source.holder == Holder::kString &&
-                                 source.value.starts_with('{') &&
-                                 (is_among_nodes || record->is_instance());
+  Endpoint endpoint;
+  if (!is_among_nodes && read_instance(layout, source, *record, endpoint)) {
+    record->kind = Kind::kInstance;
+  }
+  const bool may_be_registered =
+      source.holder == Holder::kString && source.value.starts_with('{') &&
+      (is_among_nodes || (record->is_instance() && may_name(record->value, "consul")));
   const RecordJson json = may_be_registered ? parse_shallow(source.value) : RecordJson();
   if (is_among_nodes && read_node(layout, json, *record)) record->kind = Kind::kNode;
   if (record->kind == Kind::kOther) {
-    if (!may_have_checks(record->value) || !InstanceName::of(path, source.field)) return nullptr;
+    if (!may_name(record->value, "checks") || !InstanceName::of(path, source.field)) return nullptr;
     read_details(*record);
     return record->checks.empty() ? nullptr : std::move(record);
   }
   const bool has_own = member_of(json, "consul").is_object();
   record->is_registered = record->is_node() || (has_own && read_registered_names(layout, *record));
-  read_details(*record);
+  InstanceDetails details = read_details(*record);
+  if (parsed != nullptr) *parsed = {std::move(endpoint), std::move(details)};
   if (has_own && record->is_registered) read_consul_members(json, *record);
   return record;
 }

@@ -63,8 +63,15 @@ struct Record {
     std::string_view field{};
   };
 
+  // What parse() has read of an instance's value, including what the record does not keep.
+  struct Parsed {
+    Endpoint endpoint;
+    InstanceDetails details;
+  };
+
   // Null if it is of no kind. `layout` must outlive the result.
-  static std::unique_ptr<Record> parse(const RegistryLayout& layout, const Source& source);
+  static std::unique_ptr<Record> parse(const RegistryLayout& layout, const Source& source,
+                                       Parsed* parsed = nullptr);
 
   Record() = default;
   Record(const Record&) = delete;

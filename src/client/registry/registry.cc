@@ -155,13 +155,17 @@ std::vector<Registry::Places::iterator> Registry::replaced_by(const Record::Sour
   return found;
 }
 
-void Registry::link_states(Record& record) {
+void Registry::find_states(Record& record) const {
   record.maintenance = state_at(record.key_of(kMaintenanceLeaf));
   record.own_health = record.maintenance != nullptr ? Health::kCritical : Health::kPassing;
   for (RecordCheck& check : record.checks) {
     check.stored = state_at(record.key_of(check.leaf));
     record.own_health = std::max(record.own_health, check.state().health);
   }
+}
+
+void Registry::link_states(Record& record) {
+  find_states(record);
   if (record.own_health != Health::kPassing && record.kind != Record::Kind::kOther) {
     failing_.insert(&record);
   } else {

@@ -76,6 +76,9 @@ class Registry {
   uint64_t revision() const { return revision_; }
   // An instance that came through Consul's API is no healthier than its node.
   Health health_of(const Record& record) const;
+  // Sets the states and the own health of a record, which need not be in the registry. They are
+  // valid until the next change.
+  void find_states(Record& record) const;
 
   const ByName<RegistryNode>& nodes() const { return nodes_; }
   const RegistryNode* node(std::string_view name) const;
