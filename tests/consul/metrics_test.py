@@ -2,6 +2,7 @@
 """The metrics of the Consul port, the registry and the health checks."""
 
 import json
+import socket
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -58,14 +59,15 @@ class Metrics(unittest.TestCase):
         self.wait_for("registry_failed_nodes", 1)
 
     def test_probes_are_counted_by_their_result(self):
-        checks = [{"tcp": True, "interval_ms": 1000}]
-        for name, port in (("up", self.http), ("down", harness.free_port())):
-            value = {"host": "127.0.0.1", "port": port, "checks": checks}
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        for name, check in (("up", {"tcp": True}), ("hung", {"http": "/", "timeout_ms": 200})):
+            check["interval_ms"] = 1000
+            value = {"host": "127.0.0.1", "port": silent, "checks": [check]}
             self.call("SET", f"services/web/{name}", json.dumps(value))
         self.wait_for("checks_scheduled", 2)
         for result in ("passing", "critical"):
             until(lambda: self.metric(f'checks_probes_total{{result="{result}"}}') > 0, result)
-        self.assertGreater(self.metric("checks_probe_seconds_total"), 0)
+        until(lambda: self.metric("checks_probe_seconds_total") > 0.15, "the timeout is counted")
 
 
 if __name__ == "__main__":
