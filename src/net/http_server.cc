@@ -56,9 +56,12 @@ Status HttpServer::listen(const Address& address) {
 void HttpServer::accept(Fd socket) {
   const std::shared_ptr<const TlsContext> tls = options_.tls ? options_.tls() : nullptr;
   CHECK(tls != nullptr || !options_.tls);
+  adopt(Socket(std::move(socket), tls.get()));
+}
+
+void HttpServer::adopt(Socket socket) {
   const uint64_t id = ++last_id_;
-  auto connection =
-      std::make_unique<HttpConnection>(*this, id, Socket(std::move(socket), tls.get()));
+  auto connection = std::make_unique<HttpConnection>(*this, id, std::move(socket));
   connection->handler_ = make_handler_(*connection);
   connections_.emplace(id, std::move(connection));
   ++open_;

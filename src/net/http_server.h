@@ -42,6 +42,8 @@ class HttpServer final : public MemoryHolders {
   HttpServer& operator=(const HttpServer&) = delete;
 
   Status listen(const Address& address);
+  // Serves a connection that another port has accepted.
+  void adopt(Socket socket);
   // Closes the listening sockets and all connections. Only after the loop's last run.
   void close();
   // Whether a reply is complete, but not sent yet.

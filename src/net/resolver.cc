@@ -1,12 +1,33 @@
 #include "net/resolver.h"
 
 #include <event2/event.h>
+#include <netdb.h>
 
+#include <algorithm>
+#include <array>
 #include <thread>
 
 #include "base/check.h"
 
 namespace kvorum::net {
+
+namespace {
+
+// Whoever owns an address chooses its reverse name, so that name alone proves nothing.
+std::string confirmed_name_of(const std::string& ip) {
+  const Resolver::Addresses given = resolve({ip, 0, {}}, true);
+  std::array<char, NI_MAXHOST> name{};
+  if (!given || getnameinfo(given->front().get(), given->front().size, name.data(), name.size(),
+                            nullptr, 0, NI_NAMEREQD) != 0) {
+    return {};
+  }
+  const Resolver::Addresses found = resolve({name.data(), 0, {}}, false);
+  const bool leads_back =
+      found && std::ranges::count(*found, given->front().text(), &SocketAddress::text) > 0;
+  return leads_back ? name.data() : "";
+}
+
+}  // namespace
 
 Resolver::Resolver(EventLoop& loop)
     : loop_(loop),
@@ -18,12 +39,33 @@ Resolver::Resolver(EventLoop& loop)
 }
 
 uint64_t Resolver::lookup(const Address& address, Done done) {
-  uint64_t id = ++last_id_;
-  std::string name = address.text();
+  return start(
+      address.text(),
+      [address] {
+        return Answer{{}, resolve(address, false)};
+      },
+      [then = std::move(done)](const Answer& answer) { then(answer.addresses); });
+}
+
+uint64_t Resolver::lookup_name(const std::string& ip,
+                               std::function<void(const std::string&)> done) {
+  return start(
+      "name of " + ip,
+      [ip] {
+        return Answer{{}, {}, confirmed_name_of(ip)};
+      },
+      [then = std::move(done)](const Answer& answer) { then(answer.host_name); });
+}
+
+uint64_t Resolver::start(const std::string& name, std::function<Answer()> find,
+                         std::function<void(const Answer&)> done) {
+  const uint64_t id = ++last_id_;
   waiting_.emplace(id, Waiting{name, std::move(done)});
   if (running_.insert(name).second) {
-    std::thread([answers = answers_, address, name] {
-      answers->mailbox.post({name, resolve(address, false)});
+    std::thread([answers = answers_, run = std::move(find), name] {
+      Answer answer = run();
+      answer.name = name;
+      answers->mailbox.post(std::move(answer));
     }).detach();
   }
   return id;
@@ -52,7 +94,7 @@ bool Resolver::deliver() {
     }
     for (uint64_t id : ids) {
       auto node = waiting_.extract(id);
-      if (!node.empty()) node.mapped().done(answer.addresses);
+      if (!node.empty()) node.mapped().done(answer);
     }
   }
   return true;

@@ -28,12 +28,15 @@ class Resolver {
 
   // The loop calls `done` later. Returns an id for cancel().
   uint64_t lookup(const Address& address, Done done);
+  // The host name of an IP address, if that name resolves to the address. Otherwise it is empty.
+  uint64_t lookup_name(const std::string& ip, std::function<void(const std::string&)> done);
   void cancel(uint64_t id) { waiting_.erase(id); }
 
  private:
   struct Answer {
     std::string name;
     Addresses addresses;
+    std::string host_name{};
   };
   // Shared with the threads, which may outlive the loop.
   struct Answers {
@@ -42,9 +45,11 @@ class Resolver {
   };
   struct Waiting {
     std::string name;
-    Done done;
+    std::function<void(const Answer&)> done;
   };
 
+  uint64_t start(const std::string& name, std::function<Answer()> find,
+                 std::function<void(const Answer&)> done);
   static void answered(int fd, short what, void* self);
   bool deliver();
 

@@ -99,7 +99,7 @@ Status Node::open_checker() {
   settings->counters = &registry_thread().counters()->probes;
   checks::Checker::Node node{registry_access(*services_, "checks"),
                              [&state = services_->state] { return state.leads_term.load(); },
-                             [] { return std::string(); }};
+                             [this] { return consul_ ? consul_->agent_of() : std::string(); }};
   checker_ =
       std::make_unique<checks::Checker>(registry_thread().loop(), registry_thread().registry(),
                                         std::move(*settings), std::move(node));

@@ -9,7 +9,11 @@ struct OfflineRegistry {
   OfflineRegistry() { config.services.check_networks = {"127.0.0.0/8"}; }
 
   Caller caller(const std::string& host) const {
-    return {index, config, rights, {host + ":1", "", host == "127.0.0.1"}};
+    const bool is_remote = host != "127.0.0.1";
+    Machine machine{{config.consul.node_name}, host, is_remote};
+    if (is_remote && !config.consul.shared_agent) machine.nodes = {host};
+    return {index, config, rights, machines.contains(host) ? machines.at(host) : machine,
+            "127.0.0.1"};
   }
 
   void set(const std::string& key, const std::string& value) {
@@ -44,7 +48,8 @@ struct OfflineRegistry {
 
   Config config;
   client::Registry index{{config.services.prefix, InstanceRule::kAuto, config.consul.node_name}};
-  Rights rights{.reads_all = true};
+  Rights rights{.reads_all = true, .may_write = [](std::string_view) { return true; }};
+  std::map<std::string, Machine> machines;  // by the host of a caller
   uint64_t revision = 0;
 };
 

@@ -67,7 +67,7 @@ class Failover(unittest.TestCase):
         index, instances = clients[killed].catalog.service("db", index=db_index, wait="60s")
         self.assertEqual(instances, [])
         self.assertGreater(int(index), int(db_index))
-        self.assertEqual(clients[killed].catalog.services()[1], {"web": ["x"]})
+        self.assertEqual(clients[killed].catalog.services()[1], {"consul": [], "web": ["x"]})
         self.assertEqual(clients[killed].agent.checks(), client.agent.checks())
 
 

@@ -9,6 +9,7 @@ from agents import one_node
 from registrations import PASSING, REGISTER, eventually, ids, put, quote, register
 
 WEB = "/v1/health/service/web"
+SERVERS = {"consul": []}
 
 
 class Case(unittest.TestCase):
@@ -136,13 +137,13 @@ class Querying(Case):
         self.redis("SET", "services/web/config/db", "postgres://localhost/web")
         found = ids(self.agent.get(WEB))
         self.assertEqual(found, ["web/127-0-0-1-3", "web/a", "web/b"])
-        self.assertEqual(self.agent.get("/v1/catalog/services").json, {"web": ["x"]})
+        self.assertEqual(self.agent.get("/v1/catalog/services").json, {**SERVERS, "web": ["x"]})
         for service_id in found:
             put(self.agent, f"/v1/agent/service/maintenance/{service_id}?enable=true")
             self.assertNotIn(service_id, ids(self.agent.get(WEB + "?passing")))
             put(self.agent, f"/v1/agent/service/deregister/{service_id}")
         self.assertEqual(self.keys(), ["services/web/config/db"])
-        self.assertEqual(self.agent.get("/v1/catalog/services").json, {})
+        self.assertEqual(self.agent.get("/v1/catalog/services").json, SERVERS)
 
     def test_a_hash_is_renamed_and_deleted_as_a_whole(self):
         self.redis("SET", "services/web/a", "127.0.0.1:1")
@@ -256,7 +257,6 @@ class RestrictedUsers(Case):
         before = self.last_event()
         for path, body in [
             (REGISTER, {"Name": "other"}),
-            (REGISTER, {"Name": "web", "ID": "s"}),
             ("/v1/agent/service/deregister/s", None),
             ("/v1/agent/check/pass/service:s", None),
             ("/v1/agent/maintenance?enable=true", None),
@@ -265,6 +265,29 @@ class RestrictedUsers(Case):
             self.assert_refused(self.agent.put(path, body, token=token), 403, "Permission denied")
         self.assertEqual(self.last_event(), before)
         put(self.agent, "/v1/agent/service/deregister/a", token=token)
+
+    def test_a_service_cannot_disturb_another_by_taking_its_ids(self):
+        token = self.user("~services/db/* ~services/_health/db/* ~consul/* +@all")
+        checks = [{"id": name, "ttl_ms": 1000} for name in ("service:db1", "own", "serfHealth")]
+        squatter = json.dumps({"host": "127.0.0.1", "consul": {}, "checks": checks})
+        self.redis("SET", "services/web/db1", squatter)
+        own = {"CheckID": "own", **PASSING}
+        register(self.agent, "db", "db1", token, Checks=[{"CheckID": "service:db1", **PASSING}, own])
+        body = {"Checks": ["service:db1", "own", "serfHealth"]}
+        session = self.agent.put("/v1/session/create", body, token=token).json["ID"]
+        for name in ("service:db1", "own"):
+            put(self.agent, f"/v1/agent/check/pass/{name}", token=token)
+        register(self.agent, "db", "db1", token, Tags=["v2"])
+        self.assertEqual(self.redis("GET", "services/web/db1").decode(), squatter)
+        path = f"/v1/session/info/{session}"
+        index = self.agent.get(path).index
+        self.assertEqual(len(self.agent.get(f"{path}?index={index}&wait=700ms").json), 1)
+
+        # Neither does the other service keep the session alive.
+        for name in ("service:db1", "own"):
+            self.redis("SET", f"services/_health/web/db1/{name}", "passing")
+        put(self.agent, "/v1/agent/check/deregister/own", token=token)
+        eventually(lambda: self.agent.get(path).json, [])
 
     def test_a_partly_forbidden_change_writes_nothing(self):
         register(self.agent, "old", "a", Check=PASSING)

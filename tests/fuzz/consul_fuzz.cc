@@ -17,7 +17,7 @@ void render_all(const OfflineRegistry& registry, std::string_view expression) {
   const Caller caller = registry.caller(kHost);
   for (const Record* record : registry.index.under("")) {
     if (!record->is_instance()) continue;
-    Renderer renderer(caller, "127.0.0.1");
+    Renderer renderer(caller);
     renderer.health_entry(*record);
     size_t least = least_bytes_of(*record);
     visit_checks(*record, [&least](const ShownCheck& shown) { least += least_bytes_of(shown); });

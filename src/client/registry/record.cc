@@ -11,13 +11,15 @@ namespace {
 
 using RecordJson = nlohmann::json;
 
-// Deeper values are left out, because writing them would recurse.
+// Null if it is so deep that writing it would recurse too far.
 RecordJson parse_shallow(std::string_view text) {
-  constexpr int kDepthMax = 32;
-  const auto keeps = [](int depth, RecordJson::parse_event_t, RecordJson&) {
-    return depth <= kDepthMax;
+  constexpr int kDepthMax = 24;
+  bool is_shallow = true;
+  const auto keeps = [&](int depth, RecordJson::parse_event_t, RecordJson&) {
+    return is_shallow = is_shallow && depth <= kDepthMax;
   };
-  return RecordJson::parse(text, keeps, false);
+  RecordJson json = RecordJson::parse(text, keeps, false);
+  return is_shallow ? std::move(json) : RecordJson();
 }
 
 const RecordJson& member_of(const RecordJson& object, const char* name) {
@@ -69,8 +71,9 @@ bool read_node(const RegistryLayout& layout, const RecordJson& json, Record& rec
   record.id = record.keep(text_in(own, "id"));
   const RecordJson& port = member_of(own, "server_port");
   if (port.is_number_unsigned()) record.port = port.get<uint16_t>();
+  record.caller_name = record.keep(text_in(own, "caller"));
   record.is_of_catalog =
-      !record.address.empty() && member_of(own, "agent") != true && text_in(own, "host").empty();
+      !record.address.empty() && member_of(own, "agent") != true && record.caller_name.empty();
   return true;
 }
 

@@ -94,6 +94,7 @@ struct Record {
   std::string_view id;
   std::string_view node;
   std::string_view address;
+  std::string_view caller_name;       // of a node that is named after the host of its callers
   std::string_view meta;              // JSON, or empty
   std::string_view tagged_addresses;  // JSON, or empty
   std::vector<std::string_view> tags;

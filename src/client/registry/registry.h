@@ -30,6 +30,7 @@ struct RegistryNode {
   // It was registered in the catalog, and so has no agent and no kAgentCheck unless it is told.
   bool is_of_catalog() const { return !is_common && record != nullptr && record->is_of_catalog; }
   bool has_agent() const { return !is_common && record != nullptr && record->is_of_agent; }
+  std::string_view caller_name() const { return record != nullptr ? record->caller_name : ""; }
   // Empty for the common node, which has the address of the member that is asked.
   std::string_view address() const;
 

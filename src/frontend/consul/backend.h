@@ -7,10 +7,17 @@
 #include <string_view>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "client/login_link.h"
 #include "net/address.h"
 
+namespace kvorum::client {
+struct Record;
+}
+
 namespace kvorum::consul {
+
+struct Request;
 
 // What a user may see of the keys that the port holds in memory.
 struct Rights {
@@ -23,10 +30,13 @@ struct Rights {
   bool reads_all = false;
   std::function<bool(std::string_view key)> may_read = [](std::string_view) { return false; };
   std::vector<Area> areas{};  // unless reads_all, each readable key is in one of these
+  // With SET, and with the other commands of a registry::Plan. The node enforces both by itself.
+  std::function<bool(std::string_view key)> may_write = [](std::string_view) { return false; };
+  std::function<bool(std::string_view key)> may_plan = [](std::string_view) { return false; };
 };
 
 struct Member {
-  std::string name;
+  uint64_t id = 0;
   net::Address address;  // for Redis clients
   bool self = false;
   bool leader = false;
@@ -49,6 +59,12 @@ class Backend {
   // Changes whenever a login could have another result.
   virtual uint64_t users_version() const = 0;
   virtual std::vector<Member> members() const = 0;
+  virtual Member self() const = 0;
+  // All members know agents and named nodes.
+  virtual bool has_agents() const = 0;
+  // The reply to the DNS query of an agent. The error is the body of a reply with status 400.
+  virtual Result<std::string> answer_dns(const Request& request,
+                                         FunctionRef<bool(const client::Record&)> may_see) = 0;
   virtual bool leads() const = 0;
   virtual bool knows_leader() const = 0;
   // It has been without a leader for longer than an election takes.

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/fetch.h"
-#include "frontend/consul/replies.h"
+#include "frontend/consul/agents/machines.h"
 #include "frontend/consul/unsupported.h"
 #include "frontend/http/cross_site.h"
 
@@ -19,7 +19,7 @@ constexpr milliseconds kLoadPatience{2000};
 constexpr milliseconds kLagPatience{500};
 
 Exchange::Exchange(Context& context, net::HttpConnection& connection)
-    : context_(context), connection_(connection), timer_(context.loop, [this] { on_timer(); }) {}
+    : Replier(connection), context_(context), timer_(context.loop, [this] { on_timer(); }) {}
 
 template <class Callback>
 auto Exchange::while_open(Callback callback) {
@@ -45,6 +45,9 @@ void Exchange::begin(net::HttpRequest http, bool is_head) {
   if (!choose_route() || !check_scope()) return;
   if (route_->kind == Route::Kind::kOpen && !is_head) return route_->serve(*this);
   if (route_->kind == Route::Kind::kLocal) request_.consistency = Freshness::kEventual;
+  if (route_->fails_without_leader && !context_.backend.knows_leader()) {
+    return refuse(500, "No cluster leader");
+  }
   waits_until_ = context_.loop.now() + request_.wait;
   set_deadline();
   if (!is_head) return start_over();
@@ -59,11 +62,7 @@ bool Exchange::choose_route() {
   const std::string_view path = request_.path;
   std::string_view longest;
   for (const Route& route : context_.routes) {
-    const bool matches =
-        route.path.ends_with('/')
-            ? path.starts_with(route.path) || path == route.path.substr(0, route.path.size() - 1)
-            : path == route.path;
-    if (matches && route.path.size() > longest.size()) longest = route.path;
+    if (is_route_of(route.path, path) && route.path.size() > longest.size()) longest = route.path;
   }
   std::string allowed = "OPTIONS";
   for (const Route& route : context_.routes) {
@@ -117,7 +116,7 @@ void Exchange::catch_up_and_serve(Freshness level) {
   const auto serve = [this, level] {
     if (!context_.mirror->is_ready()) return catch_up_and_serve(level);
     bypass_timer_.reset();
-    if (take_place()) route_->serve(*this);
+    if (take_place() && find_machine()) route_->serve(*this);
   };
   const auto caught_up = while_open([this, serve](const auto&) {
     if (std::exchange(awaits_load_, false)) set_deadline();
@@ -154,9 +153,15 @@ bool Exchange::take_place() {
   return false;
 }
 
+bool Exchange::find_machine() {
+  if (route_->machine == Route::Use::kNone) return true;
+  machine_ = context_.machines->find(endpoints(), route_->machine == Route::Use::kRegisters,
+                                     while_open([this](const auto&) { start_over(); }));
+  return machine_.has_value();
+}
+
 std::string_view Exchange::argument() const {
-  const std::string_view path = request_.path;
-  return path.substr(std::min(path.size(), route_->path.size()));
+  return argument_of(route_->path, request_.path);
 }
 
 // Calls
@@ -256,43 +261,14 @@ void Exchange::on_timer() {
 
 // Replies
 
-void Exchange::add_header(std::string_view name, std::string_view value) {
-  connection_.add_header(name, value);
-}
-
-void Exchange::reply(int status, std::string_view type, net::ReplyBody& body) {
-  if (!body.fits()) return refuse({{}, client::ErrorKind::kReplyTooLong});
-  if (std::exchange(answered_, true)) return;
+void Exchange::on_answered() {
   timer_.cancel();
   if (bypass_timer_) bypass_timer_->cancel();
   context_.waits.remove(std::exchange(wait_id_, 0));
-  if (!type.empty()) add_header("Content-Type", type);
-  add_header("X-Content-Type-Options", "nosniff");
-  connection_.reply(status, body);
-  std::string().swap(request_.body);
 }
 
-void Exchange::reply_json(net::ReplyBody& json, int status) {
-  if (!request_.has("pretty") || !json.fits()) return reply(status, "application/json", json);
-  net::ReplyBody pretty(memory());
-  if (pretty.expect(json.size())) indent(json, pretty);
-  reply(status, "application/json", pretty);
-}
-
-void Exchange::reply(int status, std::string_view type, std::string_view text) {
-  net::ReplyBody body(memory());
-  if (body.expect(text.size())) body.append(std::string(text));
-  reply(status, type, body);
-}
-
-void Exchange::reply_json(std::string_view json, int status) {
-  net::ReplyBody body(memory());
-  body.append(std::string(json));
-  reply_json(body, status);
-}
-
-void Exchange::refuse(int status, std::string_view message) {
-  reply(status, "text/plain; charset=utf-8", message);
+void Exchange::refuse_long_reply() {
+  refuse({{}, client::ErrorKind::kReplyTooLong});
 }
 
 // Consul's clients retry after status 500, and look for the words at the start of these messages.

@@ -9,26 +9,26 @@
 #include <vector>
 
 #include "frontend/consul/logins.h"
+#include "frontend/consul/machine.h"
 #include "frontend/consul/part.h"
-#include "frontend/consul/request.h"
-#include "net/http_connection.h"
+#include "frontend/consul/replier.h"
 
 namespace kvorum::consul {
 
-class Exchange final : public std::enable_shared_from_this<Exchange> {
+class Exchange final : public Replier, public std::enable_shared_from_this<Exchange> {
  public:
   using OnReply = std::function<void(const resp::Value&)>;
 
   Exchange(Context& context, net::HttpConnection& connection);
-  ~Exchange() { context_.waits.remove(wait_id_); }
+  ~Exchange() override { context_.waits.remove(wait_id_); }
 
   // Serves the request. If `is_head` of an upload, it only lets the body be read.
   void begin(net::HttpRequest http, bool is_head);
 
-  const Request& request() const { return request_; }
   // The path after that of the route.
   std::string_view argument() const;
-  const net::Endpoints& endpoints() const { return connection_.endpoints(); }
+  // Only if the route uses it.
+  const Machine& machine() const { return *machine_; }
   // Whatever is answered from memory must be checked with these.
   const Rights& rights() const { return login_->rights; }
 
@@ -43,35 +43,25 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   // Serves the request again with fresh copies, as after a conflict with another write.
   void start_over();
 
-  // For a route of kRead, before it replies. `revision` is at least that of the last change to the
-  // result, and at most that of the state which the result shows. If this returns true, the route
-  // must not reply: it is served again after a change to `awaited`, or when the time is up.
-  [[nodiscard]] bool blocks(uint64_t revision, const std::vector<Awaited>& awaited);
-  // The same for a result that the client is known to have. False once the time is up.
-  [[nodiscard]] bool waits_for(const std::vector<Awaited>& awaited);
+  [[nodiscard]] bool blocks(uint64_t revision, const std::vector<Awaited>& awaited) override;
+  [[nodiscard]] bool waits_for(const std::vector<Awaited>& awaited) override;
 
-  void add_header(std::string_view name, std::string_view value);
-  // A reply whose size depends on the data must be built in a net::ReplyBody of this.
-  net::MemoryHolders& memory() const { return connection_.memory(); }
-  // If the budget has refused the body, the client is told that instead.
-  void reply(int status, std::string_view type, net::ReplyBody& body);
-  void reply_json(net::ReplyBody& json, int status = 200);
-  void reply(int status, std::string_view type, std::string_view text);
-  void reply_json(std::string_view json, int status = 200);
-  void reply_empty(int status = 200) { reply(status, {}, ""); }
-  void refuse(int status, std::string_view message);
+  using Replier::refuse;
   void refuse(const client::Error& error);
 
  private:
   // Wraps a callback so that it is dropped if the exchange has ended.
   template <class Callback>
   auto while_open(Callback callback);
+  void on_answered() override;
+  void refuse_long_reply() override;
   bool choose_route();
   bool check_scope();
   void log_in(std::function<void()> then);
   void catch_up_and_serve(client::Freshness level);
   void bypass_copies();
   bool take_place();
+  bool find_machine();
   void wake(client::Freshness level);
   bool refuses_when_cut_off();
   void set_deadline();
@@ -79,16 +69,14 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   client::LoginLink& link();
 
   Context& context_;
-  net::HttpConnection& connection_;
-  Request request_;
   const Route* route_ = nullptr;
   std::shared_ptr<Login> login_;
+  std::optional<Machine> machine_;
   net::Timer timer_;
   std::optional<net::Timer> bypass_timer_;
   bool has_foreign_host_ = false;
   bool has_place_ = false;
   bool awaits_load_ = false;
-  bool answered_ = false;
   Monotonic waits_until_{0};
   std::optional<uint64_t> blocked_at_;  // the revision of the result that the client knows
   uint64_t wait_id_ = 0;

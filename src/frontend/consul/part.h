@@ -16,6 +16,10 @@
 
 namespace kvorum::consul {
 
+namespace agents {
+class Machines;
+}
+
 class Exchange;
 class Logins;
 
@@ -41,16 +45,10 @@ struct Route {
   std::function<void(Exchange&)> serve;
   bool filters = false;  // otherwise ?filter is refused
   std::optional<Bypass> bypass{};
-};
-
-// What sessions need to know of the registry.
-class NodeHealth {
- public:
-  virtual ~NodeHealth() = default;
-  virtual bool has_node(std::string_view node) const = 0;
-  // Nothing if neither the node nor an instance on it has this check.
-  virtual std::optional<client::Health> health_of(std::string_view node,
-                                                  std::string_view check_id) const = 0;
+  // Whether it uses Exchange::machine(), and whether it registers something there.
+  enum class Use : uint8_t { kNone, kLooks, kRegisters };
+  Use machine = Use::kNone;
+  bool fails_without_leader = false;  // at once, so that the client can try another member
 };
 
 struct Context {
@@ -63,7 +61,7 @@ struct Context {
   client::Registry& registry;
   // These are set before the loop runs.
   client::Mirror* mirror = nullptr;
-  const NodeHealth* node_health = nullptr;
+  agents::Machines* machines = nullptr;
   std::vector<Route> routes{};
 };
 

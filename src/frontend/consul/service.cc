@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "frontend/consul/agents/agent_part.h"
 #include "frontend/consul/exchange.h"
 #include "frontend/consul/kv/kv_part.h"
 #include "frontend/consul/kv/session_part.h"
@@ -44,8 +45,10 @@ Service::Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& 
       server_(loop_, std::move(options), [this](net::HttpConnection& connection) {
         return std::make_shared<ConsulConnection>(context_, connection);
       }) {
+  context_.machines = &machines_;
   context_.routes = status_routes(context_);
   parts_.push_back(registry::make_part(context_));
+  parts_.push_back(agents::make_part(context_));
   parts_.push_back(make_kv_part(context_));
   parts_.push_back(make_session_part(context_));  // after the registry
   for (const auto& part : parts_) {
@@ -77,6 +80,13 @@ void Service::cannot_load(const client::Error& why) {
   context_.backend.warn(fmt::format(
       "the Consul port answers 500 until services.user '{}' can read the keys {}* and {}*: {}",
       config.services.user, config.services.prefix, config.consul.prefix, why.message));
+}
+
+void Service::adopt(net::Socket socket) {
+  post([this, shared = std::make_shared<net::Socket>(std::move(socket))] {
+    constexpr std::string_view kReply = "+OK\r\n";
+    if (shared->send(kReply).bytes == kReply.size()) server_.adopt(std::move(*shared));
+  });
 }
 
 bool Service::drain() {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/mailbox.h"
+#include "frontend/consul/agents/machines.h"
 #include "frontend/consul/logins.h"
 #include "frontend/consul/part.h"
 #include "net/http_server.h"
@@ -30,7 +31,11 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   void close() { server_.close(); }
 
   net::MemoryHolders& connections() { return server_; }
-  // Runs `task` on the port's thread. Any thread; at most one for each login.
+  // The node whose agent this member is, or an empty text.
+  std::string agent_of() const { return machines_.own_node().claimed_name(); }
+  // Any thread. Takes over the connection of a Redis client, and sends it the reply +OK.
+  void adopt(net::Socket socket);
+  // Runs `task` on the port's thread. Any thread; at most one for each login or connection.
   void post(Task task) { mailbox_.post(std::move(task)); }
 
  private:
@@ -50,6 +55,7 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   Waits waits_;
   client::LoginLink own_link_;
   Context context_;
+  agents::Machines machines_{context_};
   std::vector<std::unique_ptr<Part>> parts_;
   net::HttpServer server_;
   net::Timer timer_{loop_, [this] { notice_isolation(); }};

@@ -18,7 +18,8 @@ namespace kvorum::server {
 namespace {
 
 // As for watches: a user sees the keys that it can read with some command.
-consul::Rights rights_of(const std::shared_ptr<const Account>& account) {
+consul::Rights rights_of(const std::shared_ptr<const Account>& account,
+                         const command::CommandTable& table) {
   if (account == nullptr || !account->user.enabled) return {};
   consul::Rights rights{!account->is_open(), account->readable.in(0).all,
                         [account](std::string_view key) {
@@ -30,6 +31,17 @@ consul::Rights rights_of(const std::shared_ptr<const Account>& account) {
     const LiteralPrefix start = literal_prefix(pattern.text);
     rights.areas.push_back({start.text, start.is_prefix()});
   }
+  const auto keys_of = [&](std::string_view name) {
+    return command::acl::keys_allowed_with(account->user, *table.find_name(name),
+                                           command::acl::kMayWrite, 0);
+  };
+  const auto has = [](const command::acl::Patterns& keys, std::string_view key) {
+    return keys.all || keys.allow(key, command::acl::kMayWrite);
+  };
+  rights.may_write = [has, set = keys_of("set")](std::string_view key) { return has(set, key); };
+  rights.may_plan = [has, del = keys_of("del"), eval = keys_of("eval")](std::string_view key) {
+    return has(del, key) && has(eval, key);
+  };
   return rights;
 }
 
@@ -48,6 +60,7 @@ ConsulPort::ConsulPort(NodeServices& node, RegistryThread& thread, const Certifi
       thread.loop(), thread.registry(), static_cast<Backend&>(*this), *config_, std::move(options));
   service_->count_in(*counters_);
   thread.memory().add("Consul", service_->connections());
+  node.serve_consul = [this](net::Socket&& socket) { service_->adopt(std::move(socket)); };
 }
 
 ConsulPort::~ConsulPort() {
@@ -87,7 +100,8 @@ void ConsulPort::accept(net::Fd socket, const net::Endpoints& client, Purpose pu
 
 void ConsulPort::find_rights(const std::string& user, std::function<void(consul::Rights)> done) {
   node_.loops.loop(0).post_task([this, user, then = std::move(done)](ClientLoop& loop) {
-    service_->post([then, rights = rights_of(loop.users().find(user))] { then(rights); });
+    service_->post(
+        [then, rights = rights_of(loop.users().find(user), node_.table)] { then(rights); });
   });
 }
 
@@ -101,11 +115,30 @@ std::vector<consul::Member> ConsulPort::members() const {
   const std::shared_ptr<const Topology> topology = node_.topology();
   if (topology == nullptr) return members;
   for (const Topology::Member& member : topology->members) {
-    members.push_back({fmt::format("{}-{}", config_->consul.node_name, member.id), member.client,
-                       member.id == topology->self, member.id == topology->leader, member.voter,
-                       member.down});
+    members.push_back({member.id.value(), member.client, member.id == topology->self,
+                       member.id == topology->leader, member.voter, member.down});
   }
   return members;
+}
+
+consul::Member ConsulPort::self() const {
+  for (const consul::Member& member : members()) {
+    if (member.self) return member;
+  }
+  return {node_.identity.node.value(), {"127.0.0.1", config_->server.port, {}}, true};
+}
+
+bool ConsulPort::has_agents() const {
+  return node_.state.feature_level.load().has_agents();
+}
+
+std::string ConsulPort::agent_of() const {
+  return service_->agent_of();
+}
+
+Result<std::string> ConsulPort::answer_dns(const consul::Request& request,
+                                           FunctionRef<bool(const client::Record&)> may_see) {
+  return fail("DNS {} {}", request.path, &may_see != nullptr);
 }
 
 bool ConsulPort::leads() const {

@@ -27,6 +27,8 @@ class ConsulPort final : private consul::Backend {
   std::shared_ptr<const consul::Counters> counters() const { return counters_; }
   // After the thread has stopped.
   void close();
+  // For the registry's thread. See consul::Service::agent_of().
+  std::string agent_of() const;
 
  private:
   client::LocalAccess own_access() override;
@@ -34,6 +36,10 @@ class ConsulPort final : private consul::Backend {
   void find_rights(const std::string& user, std::function<void(consul::Rights)> done) override;
   uint64_t users_version() const override;
   std::vector<consul::Member> members() const override;
+  consul::Member self() const override;
+  bool has_agents() const override;
+  Result<std::string> answer_dns(const consul::Request& request,
+                                 FunctionRef<bool(const client::Record&)> may_see) override;
   bool leads() const override;
   bool knows_leader() const override;
   bool is_cut_off() const override;

@@ -145,6 +145,13 @@ EDITS = (
          'self.assertEqual(self.invalidated(), [b"k"])'),
     # As in Consul, every change of an instance raises the index of /v1/catalog/services.
     without([FOURTH], "consul/registry_test.py", "a_change_wakes_only_the_queries"),
+    # As in Consul, the catalog lists the members as the service `consul`.
+    Edit([FOURTH], "consul/registry_test.py", 'services").json, {',
+         'services").json, {"consul": [], '),
+    Edit([FOURTH], "consul/registry_failover_test.py", "services()[1], {",
+         'services()[1], {"consul": [], '),
+    # A service can no longer keep an id from another service.
+    Edit([FOURTH], "consul/registry_test.py", '(REGISTER, {"Name": "web", "ID": "s"}),', ""),
     # Internals: the peer protocol, the dashboard's source, and the wording of the log.
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/registry/record.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/request.h"
 
@@ -49,12 +50,18 @@ Result<Session> Session::parse(std::string_view json) {
   session.node_checks = fields.texts("NodeChecks");
   for (const std::string& id : fields.texts("Checks")) session.node_checks.push_back(id);
   if (fields.find("NodeChecks") == nullptr && fields.find("Checks") == nullptr) {
-    session.node_checks.emplace_back(kAgentCheck);
+    session.node_checks.emplace_back(client::kAgentCheck);
   }
   if (const Json* checks = fields.find("ServiceChecks")) {
     if (!checks->is_array()) fields.reject("ServiceChecks", "a list of objects with an ID");
     for (const Json& check : *checks)
       session.service_checks.push_back(Fields(check, error).text("ID"));
+  }
+  if (const Json* owners = fields.find("Owners"); owners != nullptr && owners->is_object()) {
+    for (const auto& [id, owner] : owners->items()) {
+      const Fields names(owner, error);
+      session.owners[id] = {names.text("Node"), names.text("Service"), names.flag("Common")};
+    }
   }
   if (!error.empty()) return fail("{}", error);
   return session;
@@ -83,6 +90,9 @@ std::string Session::record() const {
   Json json = session_fields(*this);
   json["LockDelay"] = fmt::format("{}ns", lock_delay.count());
   json["Agent"] = agent;
+  for (const auto& [id, owner] : owners) {
+    json["Owners"][id] = {{"Node", owner.node}, {"Service", owner.service}, {"Common", owner.is_common}};
+  }
   json["lease_ms"] = lease_ms();
   json["delay_ms"] = std::chrono::ceil<std::chrono::milliseconds>(lock_delay).count();
   return text_of(json);

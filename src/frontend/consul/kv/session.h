@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,7 +16,13 @@ namespace kvorum::consul {
 
 struct Session {
   static constexpr size_t kRecordBytesMax = size_t{64} << 10;
-  static constexpr std::string_view kAgentCheck = "serfHealth";
+
+  // Which record had a check when the session began. Another record cannot stand in for it.
+  struct Owner {
+    std::string node;
+    std::string service;  // empty for a check of the node
+    bool is_common = false;
+  };
 
   // From a request or a record. The error is the body of a reply with status 400.
   static Result<Session> parse(std::string_view json);
@@ -28,13 +35,14 @@ struct Session {
   const std::string& node_name() const { return node.empty() ? agent : node; }
 
   std::string name;
-  std::string node;  // empty for an agent's node, which need not be in the catalog
+  std::string node;  // empty for the node of a caller without an agent, which need not exist
   std::string behavior = "release";
   std::string ttl;
   std::chrono::nanoseconds lock_delay = std::chrono::seconds(15);
   std::vector<std::string> node_checks;
   std::vector<std::string> service_checks;
-  std::string agent;  // without `node`: that of its creator's agent, which has its checks
+  std::string agent;                    // without `node`: that of its creator, which has its checks
+  std::map<std::string, Owner> owners;  // by the id of the check
 };
 
 }  // namespace kvorum::consul

@@ -14,7 +14,7 @@
 #include "frontend/consul/kv/invalidator.h"
 #include "frontend/consul/kv/scripts.h"
 #include "frontend/consul/kv/session.h"
-#include "frontend/consul/status_routes.h"
+#include "frontend/consul/kv/session_conditions.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::consul {
@@ -24,33 +24,6 @@ namespace {
 // So many conditions are tested after each change of the registry, and more after a pause.
 constexpr size_t kPromptConditionsMax = 256;
 constexpr std::chrono::milliseconds kConditionsPause{100};
-
-// A session needs its node to exist, and each of its checks not to be critical.
-struct SessionCondition {
-  bool operator<(const SessionCondition& other) const {
-    return std::tie(node, check, on_common_node) <
-           std::tie(other.node, other.check, other.on_common_node);
-  }
-
-  std::string node;
-  std::optional<std::string> check;
-  bool on_common_node = false;
-};
-
-std::vector<SessionCondition> conditions_of(const Session& session) {
-  std::vector<SessionCondition> conditions;
-  // The other agents are named after their addresses.
-  const bool is_on_common_node =
-      session.node.empty() && !net::resolve({session.agent, 0, {}}, true);
-  if (!session.node.empty()) conditions.push_back({session.node, std::nullopt});
-  for (const auto* checks : {&session.node_checks, &session.service_checks}) {
-    for (const std::string& id : *checks) {
-      if (session.node.empty() && id == Session::kAgentCheck) continue;
-      conditions.push_back({session.node_name(), id, is_on_common_node});
-    }
-  }
-  return conditions;
-}
 
 std::string random_session_id() {
   std::array<uint16_t, 8> bits{};
@@ -82,7 +55,6 @@ class SessionPart final : public Part {
   void sample(Counters& counters) const override { counters.sessions = known_.size(); }
   void apply_record(const std::string& id, const client::Change& change);
   Known& touch(const std::string& id);
-  Status test(const SessionCondition& condition) const;
   void test_conditions();
 
   void create(Exchange& exchange);
@@ -97,9 +69,6 @@ class SessionPart final : public Part {
   const Known* find(const std::string& id) const;
   std::string json_of(std::string_view id, const Known& known) const {
     return known.session->reply(id, known.revision);
-  }
-  bool is_common(std::string_view node) const {
-    return http::lower_case(node) == http::lower_case(options_.node_name);
   }
 
   Context& context_;
@@ -185,27 +154,11 @@ void SessionPart::commit(bool loaded) {
   if (!conditions_timer_.armed()) conditions_timer_.once(kConditionsPause);
 }
 
-Status SessionPart::test(const SessionCondition& condition) const {
-  const NodeHealth& registry = *context_.node_health;
-  const std::string& node = condition.node;
-  if (!condition.check) {
-    if (registry.has_node(node)) return ok();
-    return fail("Missing node registration");
-  }
-  std::optional<client::Health> health = registry.health_of(node, *condition.check);
-  // A member with another consul.node_name has that node's instances under its own name.
-  if (!health && condition.on_common_node)
-    health = registry.health_of(options_.node_name, *condition.check);
-  if (!health) return fail("Missing check '{}' registration", *condition.check);
-  if (*health != client::Health::kCritical) return ok();
-  return fail("Check '{}' is in critical state", *condition.check);
-}
-
 void SessionPart::test_conditions() {
   test_is_overdue_ = !context_.mirror->is_ready();
   if (test_is_overdue_) return;
   std::erase_if(dependents_, [this](const auto& each) {
-    if (test(each.first)) return false;
+    if (each.first.test(context_.registry)) return false;
     for (const std::string& id : each.second)
       invalidator_.add(id, Invalidator::Cause::kFailedCheck);
     return true;
@@ -227,8 +180,10 @@ std::vector<Route> SessionPart::routes() {
   };
   Route renewal = route("PUT", "/v1/session/renew/", &SessionPart::renew, "session");
   renewal.bypass = {records_, route({}, {}, &SessionPart::renew_from_store, "session").serve};
+  Route creation = route("PUT", "/v1/session/create", &SessionPart::create);
+  creation.machine = Route::Use::kRegisters;
   return {
-      route("PUT", "/v1/session/create", &SessionPart::create),
+      creation,
       route("PUT", "/v1/session/destroy/", &SessionPart::destroy, "session"),
       renewal,
       route("GET", "/v1/session/info/", &SessionPart::info, "session"),
@@ -252,16 +207,15 @@ void SessionPart::create(Exchange& exchange) {
   if (!session) return exchange.refuse(400, session.error().message);
   if (const Status valid = session->validate(); !valid)
     return exchange.refuse(500, valid.error().message);
-  const std::string agent = agent_name_of(options_, exchange.endpoints());
-  session->agent = is_common(session->node) ? options_.node_name : agent;
-  if (is_common(session->node) || session->node == agent) session->node.clear();
+  bind_session(*session, context_.registry, exchange.machine(), exchange.rights());
   const std::string record = session->record();
   if (record.size() > Session::kRecordBytesMax) {
     return exchange.refuse(413, fmt::format("A session's definition may have at most {} bytes",
                                             Session::kRecordBytesMax));
   }
   for (const SessionCondition& condition : conditions_of(*session)) {
-    if (const Status met = test(condition); !met) return exchange.refuse(500, met.error().message);
+    if (const Status met = condition.test(context_.registry); !met)
+      return exchange.refuse(500, met.error().message);
   }
   exchange.eval(create_session_script(), {},
                 {options_.prefix, id, record, std::to_string(session->lease_ms())},

@@ -127,8 +127,9 @@ void Edit::write_states(const std::string& key, const Draft& draft) {
 Result<Plan> Edit::finish() {
   std::vector<client::Request> others = std::exchange(plan_.commands, {});
   for (const auto& [key, draft] : drafts_) {
-    if (Status valid = write_value(key, draft); !valid) return tl::unexpected(valid.error());
-    write_states(key, draft);
+    const Status valid = write_value(key, draft);
+    if (!valid && !draft.is_bystander) return tl::unexpected(valid.error());
+    if (valid) write_states(key, draft);
   }
   std::ranges::move(others, std::back_inserter(plan_.commands));
   return std::move(plan_);

@@ -15,9 +15,9 @@ namespace kvorum::consul::registry {
 struct Plan {
   ByName<std::string> expected;  // an empty value: the key must not exist
   std::vector<client::Request> commands;
-  // Comes first. If this RENEW returns 1, only a new output is left to write.
+  // Comes first. If this RENEW returns 1, the commands only run with `outlasts_renewal`.
   std::optional<client::Request> renewal;
-  bool has_new_output = false;
+  bool outlasts_renewal = false;
 };
 
 // The next value of an instance or a node.
@@ -26,6 +26,8 @@ struct Draft {
   Json::object_t stored;           // without the checks
   ByName<CheckDefinition> checks;  // those taken from the origin have no first state
   bool ends_maintenance = false;
+  // It only loses a check to another service. If it cannot be written, it stays as it is.
+  bool is_bystander = false;
 };
 
 class Edit {
@@ -34,6 +36,7 @@ class Edit {
 
   // A new draft is a copy of the key, or else of `moved`.
   Draft& draft(std::string_view key, const Record* moved = nullptr);
+  bool has_draft(std::string_view key) const { return drafts_.contains(key); }
   void remove(const Record& record);
   bool removes(const Record& record) const { return removed_.contains(&record); }
   // These fail if the record has changed, so that they leave no state without its instance.

@@ -4,12 +4,10 @@
 #include <utility>
 
 #include "base/sip_hash.h"
-#include "frontend/consul/exchange.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/registry/definitions.h"
 #include "frontend/consul/registry/filter.h"
 #include "frontend/consul/registry/renderer.h"
-#include "frontend/consul/status_routes.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::consul::registry {
@@ -27,7 +25,8 @@ std::string_view verdict_name(Verdict verdict) {
 // One attempt to answer a request.
 class Query {
  public:
-  Query(const Context& context, const Topics& topics, Exchange& exchange, Filter filter);
+  Query(Replier& replier, std::string_view argument, const Caller& caller, const Topics& topics,
+        Filter filter);
 
   void catalog_services();
   void catalog_service();
@@ -46,11 +45,11 @@ class Query {
 
  private:
   bool blocks(std::string_view topic) {
-    return exchange_.blocks(topics_.revision_of(topic), {{std::string(topic)}});
+    return replier_.blocks(topics_.revision_of(topic), {{std::string(topic)}});
   }
   void finish(std::string_view end, int status = 200) {
     body_.append(std::move(out_.append(end)));
-    exchange_.reply_json(body_, status);
+    replier_.reply_json(body_, status);
   }
   bool selects(const Node& node) const { return node_meta_.accepts(render_.meta_of(node)); }
   bool selects(const Record& record);
@@ -65,19 +64,37 @@ class Query {
   // Replies with the list of what `add_all` adds. That may be called twice: see `least_bytes_`.
   void finish_list(FunctionRef<void()> add_all);
   void visit_visible_checks(const Node& node, VisitCheck visit) const;
+  // With the members, if the argument is kServerService.
+  std::vector<const Record*> instances() const;
+  // The common node is left out while it is empty and each member has a node of its own.
+  bool is_listed(const Node& node) const {
+    return !node.is_common || node.record != nullptr || !node.instances.empty() ||
+           registry_.servers().contains(node.name);
+  }
+  // With the revision of a node that the argument names by its address.
+  const Node* node_unless_blocked(bool& is_blocked);
+  void summarize(const Record& record, ByName<client::ServiceSummary>& summary);
   ByName<client::ServiceSummary> selected_summary();
+  // An object has each id once, so it shows this record in place of `listed`.
+  const Record& meant(const Node& node, RecordsById Node::*list, std::string_view id,
+                      const Record& listed) const {
+    if ((node.*list).count(id) < 2) return listed;
+    const std::vector<const Record*> found = caller_.find(&node, list, id);
+    return found.empty() ? listed : *found.front();
+  }
+  const Record* own_instance() const;
   void node_with_services(bool by_id);
   Verdict add_agent_health(const Record& instance);
   void finish_agent_health(std::optional<Verdict> health, std::string_view not_found);
 
   const client::Registry& registry_;
   const Topics& topics_;
-  Exchange& exchange_;
+  Replier& replier_;
   const std::string_view argument_;
-  const Caller caller_;
+  const Caller& caller_;
   Renderer render_;
   std::string& out_ = render_.out;
-  net::ReplyBody body_{exchange_.memory()};  // what precedes `out_`
+  net::ReplyBody body_{replier_.memory()};  // what precedes `out_`
   // While this is set, elements are only measured, which is much faster than rendering them. So a
   // list that is far too long is refused without holding up the thread.
   std::optional<size_t> least_bytes_;
@@ -87,19 +104,20 @@ class Query {
   std::set<std::string> names_;  // of the members so far
 };
 
-Query::Query(const Context& context, const Topics& topics, Exchange& exchange, Filter filter)
-    : registry_(context.registry),
+Query::Query(Replier& replier, std::string_view argument, const Caller& caller,
+             const Topics& topics, Filter filter)
+    : registry_(caller.registry),
       topics_(topics),
-      exchange_(exchange),
-      argument_(exchange.argument()),
-      caller_(registry_, context.config, exchange.rights(), exchange.endpoints()),
-      render_(caller_, own_host(context.backend)),
+      replier_(replier),
+      argument_(argument),
+      caller_(caller),
+      render_(caller),
       filter_(std::move(filter)) {
-  for (std::string_view pair : exchange.request().all("node-meta")) {
+  for (std::string_view pair : replier.request().all("node-meta")) {
     const std::string_view name = http::take_until(pair, ':');
     node_meta_.operands.push_back(Filter::member_is(name, pair));
   }
-  for (const std::string_view tag : exchange.request().all("tag")) {
+  for (const std::string_view tag : replier.request().all("tag")) {
     if (!tag.empty()) tags_.push_back(http::lower_case(tag));
   }
 }
@@ -161,22 +179,46 @@ void Query::visit_visible_checks(const Node& node, VisitCheck visit) const {
 
 // The catalog
 
+std::vector<const Record*> Query::instances() const {
+  const client::Records& stored = registry_.instances_of(argument_);
+  std::vector<const Record*> all(stored.begin(), stored.end());
+  if (client::ascii_lower(argument_) != client::kServerService) return all;
+  for (const auto& [node, server] : registry_.servers()) all.push_back(server.get());
+  std::ranges::sort(all, client::ByNodeAndId());
+  return all;
+}
+
+const Node* Query::node_unless_blocked(bool& is_blocked) {
+  const Node* node = caller_.node_named(argument_);
+  const std::string topic = node_topic(node != nullptr ? node->name : argument_);
+  // An address can come to name another node.
+  const bool is_alias = (node == nullptr || node->name != argument_) &&
+                        net::resolve({std::string(argument_), 0, {}}, true);
+  const std::string other(is_alias ? kNodesTopic : std::string_view(topic));
+  is_blocked = replier_.blocks(std::max(topics_.revision_of(topic), topics_.revision_of(other)),
+                               {{topic}, {other}});
+  return node;
+}
+
+void Query::summarize(const Record& record, ByName<client::ServiceSummary>& summary) {
+  const auto known = summary.find(record.service);
+  const auto is_known = [&](std::string_view tag) { return known->second.tags.contains(tag); };
+  if (known != summary.end() && std::ranges::all_of(record.tags, is_known)) return;
+  if (!record.is_instance() || !selects(record)) return;
+  out_.clear();
+  if (!filter_.accepts_all()) render_.catalog_entry(record);
+  if (!filter_.accepts(out_)) return;
+  client::ServiceSummary& service = summary[std::string(record.service)];
+  for (const std::string_view tag : record.tags) service.tags.emplace(tag, 1);
+}
+
 ByName<client::ServiceSummary> Query::selected_summary() {
   ByName<client::ServiceSummary> summary;
   const std::vector<Rights::Area> everything(1);
   for (const Rights::Area& area : caller_.sees_all() ? everything : caller_.rights.areas) {
-    for (const Record* record : registry_.under(area.prefix)) {
-      const auto known = summary.find(record->service);
-      const auto is_known = [&](std::string_view tag) { return known->second.tags.contains(tag); };
-      if (known != summary.end() && std::ranges::all_of(record->tags, is_known)) continue;
-      if (!record->is_instance() || !selects(*record)) continue;
-      out_.clear();
-      if (!filter_.accepts_all()) render_.catalog_entry(*record);
-      if (!filter_.accepts(out_)) continue;
-      client::ServiceSummary& service = summary[std::string(record->service)];
-      for (const std::string_view tag : record->tags) service.tags.emplace(tag, 1);
-    }
+    for (const Record* record : registry_.under(area.prefix)) summarize(*record, summary);
   }
+  for (const auto& [node, server] : registry_.servers()) summarize(*server, summary);
   return summary;
 }
 
@@ -184,14 +226,18 @@ void Query::catalog_services() {
   const bool is_whole = caller_.sees_all() && filter_.accepts_all() && node_meta_.accepts_all();
   if (blocks(is_whole ? kInstancesTopic : kValuesTopic)) return;
   const auto selected = is_whole ? ByName<client::ServiceSummary>() : selected_summary();
+  const ByName<client::ServiceSummary>& summary = is_whole ? registry_.summary() : selected;
   out_.assign(1, '{');
-  for (const auto& [name, service] : is_whole ? registry_.summary() : selected) {
+  if (is_whole && !summary.contains(client::kServerService)) {
+    render_.name(client::kServerService);
+    out_ += "[]";
+  }
+  for (const auto& [name, service] : summary) {
     if (!body_.absorb(out_)) break;
     render_.separate();
     render_.name(name);
     out_ += '[';
     for (const auto& [tag, count] : service.tags) {
-      if (!body_.absorb(out_)) break;
       render_.separate();
       append_quoted(out_, tag);
     }
@@ -203,7 +249,7 @@ void Query::catalog_services() {
 void Query::catalog_service() {
   if (blocks(service_topic(argument_))) return;
   out_ += '[';
-  for (const Record* instance : registry_.instances_of(argument_)) {
+  for (const Record* instance : instances()) {
     if (selects(*instance)) add([&] { render_.catalog_entry(*instance); });
   }
   finish("]");
@@ -214,23 +260,29 @@ void Query::catalog_nodes() {
   out_ += '[';
   for (const auto& each : registry_.nodes()) {
     const Node& node = each.second;
-    if (caller_.sees(node) && selects(node)) add([&] { render_.node(node); });
+    if (is_listed(node) && caller_.sees(node) && selects(node)) add([&] { render_.node(node); });
   }
   finish("]");
 }
 
 void Query::node_with_services(bool by_id) {
-  if (blocks(node_topic(argument_))) return;
-  const Node* node = registry_.node(argument_);
+  bool is_blocked = false;
+  const Node* node = node_unless_blocked(is_blocked);
+  if (is_blocked) return;
   if (node == nullptr || !caller_.sees(*node)) {
     return finish(by_id ? "null" : R"({"Node":null,"Services":null})");
   }
   out_ += R"({"Node":)";
   render_.node(*node);
   out_ += by_id ? R"(,"Services":{)" : R"(,"Services":[)";
-  for (const auto& each : node->instances) {
-    if (!caller_.sees(*each.second)) continue;
-    add([&] { render_.service(*each.second); }, by_id ? std::optional(each.first) : std::nullopt);
+  const auto add_service = [&](const Record& instance) {
+    if (!caller_.sees(instance)) return;
+    add([&] { render_.service(instance); }, by_id ? std::optional(instance.id) : std::nullopt);
+  };
+  const auto server = registry_.servers().find(node->name);
+  if (server != registry_.servers().end()) add_service(*server->second);
+  for (const auto& [id, instance] : node->instances) {
+    add_service(by_id ? meant(*node, &Node::instances, id, *instance) : *instance);
   }
   finish(by_id ? "}}" : "]}");
 }
@@ -238,14 +290,15 @@ void Query::node_with_services(bool by_id) {
 // Health
 
 void Query::health_service() {
-  const std::optional<bool> only_passing = flag_of(exchange_.request(), "passing");
-  if (!only_passing) return exchange_.refuse(400, "Invalid value for ?passing");
+  const std::optional<bool> only_passing = flag_of(replier_.request(), "passing");
+  if (!only_passing) return replier_.refuse(400, "Invalid value for ?passing");
   if (blocks(service_topic(argument_))) return;
   const auto passes = [this](const Record& instance) {
     return registry_.health_of(instance) == client::Health::kPassing;
   };
+  const std::vector<const Record*> all = instances();
   finish_list([&] {
-    for (const Record* instance : registry_.instances_of(argument_)) {
+    for (const Record* instance : all) {
       if (selects(*instance) && (!*only_passing || passes(*instance))) add_health_entry(*instance);
     }
   });
@@ -253,8 +306,9 @@ void Query::health_service() {
 
 void Query::health_checks() {
   if (blocks(service_topic(argument_))) return;
+  const std::vector<const Record*> all = instances();
   finish_list([&] {
-    for (const Record* instance : registry_.instances_of(argument_)) {
+    for (const Record* instance : all) {
       if (!selects(*instance)) continue;
       visit_checks(*instance, [this](const ShownCheck& shown) { add_check(shown); });
     }
@@ -262,9 +316,11 @@ void Query::health_checks() {
 }
 
 void Query::health_node() {
-  if (blocks(node_topic(argument_))) return;
+  bool is_blocked = false;
+  const Node* node = node_unless_blocked(is_blocked);
+  if (is_blocked) return;
   finish_list([&] {
-    if (const Node* node = registry_.node(argument_)) {
+    if (node != nullptr) {
       visit_visible_checks(*node, [this](const ShownCheck& shown) { add_check(shown); });
     }
   });
@@ -284,7 +340,7 @@ void Query::health_state() {
       }
     } else {
       for (const auto& [name, node] : registry_.nodes()) {
-        if (selects(node)) visit_visible_checks(node, add_in_state);
+        if (is_listed(node) && selects(node)) visit_visible_checks(node, add_in_state);
       }
     }
   });
@@ -292,33 +348,45 @@ void Query::health_state() {
 
 // The agent
 
+const Record* Query::own_instance() const {
+  const Node* node = caller_.own_node_with(&Node::instances, argument_);
+  const std::vector<const Record*> found = caller_.find(node, &Node::instances, argument_);
+  return found.empty() ? nullptr : found.front();
+}
+
 void Query::agent_services() {
   out_ += '{';
-  if (const Node* node = caller_.agent_node()) {
-    for (const auto& each : node->instances) {
-      if (caller_.sees(*each.second)) add([&] { render_.agent_service(*each.second); }, each.first);
+  for (const Node* node : caller_.own_nodes()) {
+    for (const auto& [id, listed] : node->instances) {
+      const Record& instance = meant(*node, &Node::instances, id, *listed);
+      if (caller_.sees(instance)) add([&] { render_.agent_service(instance); }, instance.id);
     }
   }
   finish("}");
 }
 
 void Query::agent_service() {
-  const auto found = caller_.find(caller_.agent_node(), &Node::instances, argument_);
-  if (found.empty()) return exchange_.refuse(404, fmt::format("unknown service ID: {}", argument_));
-  render_.agent_service(*found.front());
+  const Record* found = own_instance();
+  if (found == nullptr) {
+    return replier_.refuse(404, fmt::format("unknown service ID: {}", argument_));
+  }
+  render_.agent_service(*found);
   const std::string hash = fmt::format("{:016x}", sip_hash({}, out_));
-  const bool is_known = exchange_.request().get("hash") == hash;
-  if (is_known && exchange_.waits_for({{service_topic(found.front()->service)}})) return;
-  exchange_.add_header("X-Consul-ContentHash", hash);
+  const bool is_known = replier_.request().get("hash") == hash;
+  if (is_known && replier_.waits_for({{service_topic(found->service)}})) return;
+  replier_.add_header("X-Consul-ContentHash", hash);
   out_.pop_back();
   finish(fmt::format(R"(,"ContentHash":"{}"}})", hash));
 }
 
 void Query::agent_checks() {
   out_ += '{';
-  if (const Node* node = caller_.agent_node()) {
-    visit_visible_checks(*node, [this](const ShownCheck& shown) {
-      if (shown.owner != nullptr) add([&] { render_.check(shown); }, shown.check.id);
+  for (const Node* node : caller_.own_nodes()) {
+    visit_visible_checks(*node, [&](const ShownCheck& shown) {
+      const std::string_view id = shown.check.id;
+      if (shown.is_heartbeat()) return;
+      if (&meant(*node, &Node::check_owners, id, *shown.owner) != shown.owner) return;
+      add([&] { render_.check(shown); }, id);
     });
   }
   finish("}");
@@ -333,6 +401,7 @@ Verdict Query::add_agent_health(const Record& instance) {
     if (record == nullptr) continue;
     if (record->maintenance != nullptr) worst = Verdict::kMaintenance;
     visit_checks(*record, [&](const ShownCheck& shown) {
+      if (shown.is_heartbeat()) return;
       worst = std::max(worst, static_cast<Verdict>(shown.state.health));
       add_check(shown);
     });
@@ -344,16 +413,16 @@ Verdict Query::add_agent_health(const Record& instance) {
 void Query::finish_agent_health(std::optional<Verdict> health, std::string_view not_found) {
   constexpr int kStatuses[] = {200, 429, 503, 503};
   const int status = health ? kStatuses[static_cast<size_t>(*health)] : 404;
-  if (health) exchange_.add_header("X-Consul-Reason", verdict_name(*health));
-  const Request& request = exchange_.request();
+  if (health) replier_.add_header("X-Consul-Reason", verdict_name(*health));
+  const Request& request = replier_.request();
   const bool as_text = request.has("format") ? request.get("format") == "text" : request.wants_text;
   if (!as_text) return finish("", status);
-  exchange_.reply(status, "text/plain", health ? verdict_name(*health) : not_found);
+  replier_.reply(status, "text/plain", health ? verdict_name(*health) : not_found);
 }
 
 void Query::agent_health_by_id() {
-  const auto found = caller_.find(caller_.agent_node(), &Node::instances, argument_);
-  if (!found.empty()) return finish_agent_health(add_agent_health(*found.front()), {});
+  if (const Record* found = own_instance())
+    return finish_agent_health(add_agent_health(*found), {});
   out_ += R"({"AggregatedStatus":"critical","Service":null,"Checks":null})";
   finish_agent_health(std::nullopt, fmt::format("ServiceId {} not found", argument_));
 }
@@ -362,7 +431,7 @@ void Query::agent_health_by_name() {
   Verdict worst = Verdict::kPassing;
   bool found = false;
   out_ += '[';
-  if (const Node* node = caller_.agent_node()) {
+  for (const Node* node : caller_.own_nodes()) {
     for (const Record* instance : registry_.instances_of(argument_)) {
       if (instance->node != node->name || !caller_.sees(*instance)) continue;
       body_.absorb(out_);
@@ -402,22 +471,28 @@ constexpr QueryRow kQueryRows[] = {
 
 }  // namespace
 
-std::vector<Route> query_routes(const Context& context, const Topics& topics) {
-  std::vector<Route> routes;
-  for (const QueryRow& row : kQueryRows) {
-    const auto serve = [&context, &topics, &row](Exchange& exchange) {
-      if (!row.argument.empty() && exchange.argument().empty()) {
-        return exchange.refuse(400, fmt::format("Missing {}", row.argument));
-      }
-      Result<Filter> filter = Filter();
-      if (row.shape) filter = Filter::parse(exchange.request().get("filter"), *row.shape);
-      if (!filter) return exchange.refuse(400, filter.error().message);
-      Query query(context, topics, exchange, std::move(*filter));
-      (query.*row.answer)();
-    };
-    routes.push_back({"GET", row.path, Route::Kind::kRead, serve, row.shape.has_value()});
+std::vector<std::string_view> query_paths() {
+  std::vector<std::string_view> paths;
+  for (const QueryRow& row : kQueryRows) paths.push_back(row.path);
+  return paths;
+}
+
+bool takes_filter(std::string_view path) {
+  return std::ranges::find(kQueryRows, path, &QueryRow::path)->shape.has_value();
+}
+
+void answer_query(std::string_view path, Replier& replier, const Caller& caller,
+                  const Topics& topics) {
+  const QueryRow& row = *std::ranges::find(kQueryRows, path, &QueryRow::path);
+  const std::string_view argument = argument_of(path, replier.request().path);
+  if (!row.argument.empty() && argument.empty()) {
+    return replier.refuse(400, fmt::format("Missing {}", row.argument));
   }
-  return routes;
+  Result<Filter> filter = Filter();
+  if (row.shape) filter = Filter::parse(replier.request().get("filter"), *row.shape);
+  if (!filter) return replier.refuse(400, filter.error().message);
+  Query query(replier, argument, caller, topics, std::move(*filter));
+  (query.*row.answer)();
 }
 
 }  // namespace kvorum::consul::registry

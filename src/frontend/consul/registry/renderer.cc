@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "frontend/consul/agents/claims.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/request.h"
-#include "frontend/consul/status_routes.h"
 
 namespace kvorum::consul::registry {
 
@@ -19,6 +19,11 @@ size_t name_and_tag_bytes(const Record& record) {
   size_t bytes = record.service.size() + record.id.size();
   for (const std::string_view tag : record.tags) bytes += tag.size() + 2;
   return bytes;
+}
+
+std::string_view heartbeat_output(const ShownCheck& shown) {
+  return shown.state.health == client::Health::kPassing ? "Agent alive and reachable"
+                                                        : "Agent not live or unreachable";
 }
 
 }  // namespace
@@ -63,7 +68,7 @@ void visit_checks(const Node& node, VisitCheck visit) {
 
 void visit_agent_check(const Node& node, VisitCheck visit) {
   const RecordCheck serf{.id = kAgentCheck, .name = "Serf Health Status"};
-  visit({node.name, nullptr, serf, {client::Health::kPassing, "Agent alive and reachable"}});
+  visit({node.name, nullptr, serf, {client::Health::kPassing}});
 }
 
 size_t least_bytes_of(const ShownCheck& shown) {
@@ -150,7 +155,7 @@ const Node& Renderer::node_of(const Record& record) {
 }
 
 std::string_view Renderer::address_of(const Node& node) const {
-  return or_else(node.address(), own_host_);
+  return or_else(node.address(), caller_.own_host);
 }
 
 std::string_view Renderer::meta_of(const Node& node) const {
@@ -163,7 +168,7 @@ void Renderer::begin_node(const Node& node) {
   const size_t start = out.size();
   const std::string_view host = address_of(node);
   const bool has_id = node.is_of_catalog() || node.has_agent();
-  text(R"({"ID":)", has_id ? std::string(node.record->id) : node_id_of(node.name));
+  text(R"({"ID":)", has_id ? std::string(node.record->id) : agents::node_id_of(node.name));
   text(R"(,"Node":)", node.name);
   text(R"(,"Address":)", host);
   text(R"(,"Datacenter":)", caller_.config.consul.datacenter);
@@ -245,16 +250,19 @@ void Renderer::check(const ShownCheck& shown) {
   const Record* instance = owner != nullptr && !owner->is_node() ? owner : nullptr;
   const bool is_visible =
       owner == nullptr || (caller_.sees(*owner) && caller_.sees_state(*owner, shown.check.leaf));
+  const bool is_heartbeat = shown.is_heartbeat();
   text(R"({"Node":)", shown.node);
   text(R"(,"CheckID":)", shown.check.id);
   text(R"(,"Name":)", shown.check.name);
   text(R"(,"Status":)", client::name_of(shown.state.health));
   text(R"(,"Notes":)", is_visible ? shown.check.notes : "");
-  text(R"(,"Output":)", is_visible ? shown.state.output : "");
+  text(R"(,"Output":)", is_heartbeat ? heartbeat_output(shown)
+                        : is_visible ? shown.state.output
+                                     : "");
   text(R"(,"ServiceID":)", instance ? instance->id : "");
   text(R"(,"ServiceName":)", instance ? instance->service : "");
   tags(R"(,"ServiceTags":)", instance);
-  text(R"(,"Type":)", shown.check.type);
+  text(R"(,"Type":)", is_heartbeat ? "" : shown.check.type);
   raw(R"(,"Definition":)", is_visible ? shown.check.definition : "{}");
   end_with_indexes(owner, shown.check.stored);
 }

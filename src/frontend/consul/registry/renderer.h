@@ -12,8 +12,13 @@ namespace kvorum::consul::registry {
 
 // A stored check, serfHealth or maintenance.
 struct ShownCheck {
+  // The kAgentCheck of an agent, or the one that a node without an agent always passes.
+  bool is_heartbeat() const {
+    return owner == nullptr || (owner->is_node() && owner->is_of_agent && check.id == kAgentCheck);
+  }
+
   std::string_view node;
-  const Record* owner;  // null for serfHealth
+  const Record* owner;  // null for the serfHealth of a node without an agent
   const RecordCheck& check;
   client::CheckState state;
 };
@@ -30,9 +35,7 @@ size_t least_bytes_of(const Record& instance);
 
 class Renderer {
  public:
-  // `own_host` is the address of the common node.
-  Renderer(const Caller& caller, std::string own_host)
-      : caller_(caller), own_host_(std::move(own_host)) {}
+  explicit Renderer(const Caller& caller) : caller_(caller) {}
 
   // Adds a comma unless a list or object has just begun.
   void separate();
@@ -67,7 +70,6 @@ class Renderer {
   void end_with_indexes(const Record* record, const client::StoredState* state = nullptr);
 
   const Caller& caller_;
-  const std::string own_host_;
   // Most instances of a reply are on the same node as the one before.
   const Node* last_node_ = nullptr;
   const Node* begun_node_ = nullptr;

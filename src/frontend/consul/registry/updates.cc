@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "frontend/consul/agents/claims.h"
+#include "frontend/consul/replier.h"
 
 namespace kvorum::consul::registry {
 
@@ -10,15 +12,18 @@ namespace {
 
 class Update {
  public:
-  Update(const Caller& caller, const Request& request, std::string_view argument, const Json& body)
-      : caller_(caller), request_(request), argument_(argument), body_(body, refusal_.message) {}
+  Update(const Caller& caller, const Request& request, std::string_view argument, const Json& body,
+         NameScript name_script)
+      : caller_(caller), request_(request), argument_(argument), body_(body, refusal_.message) {
+    definitions_.name_script = std::move(name_script);
+  }
 
   void register_service();
-  void deregister_service() { remove_service(caller_.agent_node(), argument_); }
+  void deregister_service();
   void service_maintenance();
   void node_maintenance();
   void register_check();
-  void deregister_check() { remove_check(caller_.agent_node(), argument_); }
+  void deregister_check();
   void pass_check() { report({client::Health::kPassing, request_.get("note")}); }
   void warn_check() { report({client::Health::kWarning, request_.get("note")}); }
   void fail_check() { report({client::Health::kCritical, request_.get("note")}); }
@@ -34,9 +39,16 @@ class Update {
     if (!is_refused()) refusal_ = {status, std::move(message)};
   }
   std::vector<const Record*> find(const Node* node, RecordsById Node::*list, std::string_view id);
+  std::vector<const Record*> find_own(RecordsById Node::*list, std::string_view id) {
+    return find(caller_.own_node_with(list, id), list, id);
+  }
+  std::vector<const Record*> replaceable(const Node* node, RecordsById Node::*list,
+                                         std::string_view id) const;
+  void refuse_if_elsewhere(RecordsById Node::*list, std::string_view what);
   Draft& draft_of(const Record& record);
-  Draft& put_service(const ServiceDefinition& service, std::string_view node,
-                     std::string_view host);
+  Draft& put_service(const ServiceDefinition& service, std::string_view node, std::string_view host,
+                     const Record* moved = nullptr);
+  const Record* former_instance(const ServiceDefinition& service) const;
   void put_check(Draft& owner, std::string_view node, CheckDefinition check);
   void attach_check(std::string_view own_node, CheckDefinition check);
   void remove_service(const Node* node, std::string_view id);
@@ -56,7 +68,7 @@ class Update {
   Refusal refusal_;
   const Fields body_;
   Definitions definitions_{refusal_.message, !config_.services.check_networks.empty(),
-                           caller_.is_remote ? std::string_view(caller_.host) : ""};
+                           caller_.machine.is_remote ? std::string_view(caller_.machine.host) : ""};
   Edit edit_{registry_};
   std::optional<client::Request> renewal_;
   bool has_new_output_ = false;
@@ -67,7 +79,7 @@ tl::expected<Plan, Refusal> Update::finish() {
   Result<Plan> plan = edit_.finish();
   if (!plan) return tl::unexpected(Refusal{400, plan.error().message});
   plan->renewal = std::move(renewal_);
-  plan->has_new_output = has_new_output_;
+  plan->outlasts_renewal = has_new_output_;
   return std::move(*plan);
 }
 
@@ -77,7 +89,29 @@ std::vector<const Record*> Update::find(const Node* node, RecordsById Node::*lis
   if (found.empty() && node != nullptr && (node->*list).contains(id)) {
     refuse(403, "Permission denied: this user may not read the key that has this ID");
   }
+  // Another service's record must not get the caller refused.
+  std::vector<const Record*> own = replaceable(node, list, id);
+  return own.empty() ? found : own;
+}
+
+// A registration passes over the others, so nobody can keep an id from another service.
+std::vector<const Record*> Update::replaceable(const Node* node, RecordsById Node::*list,
+                                               std::string_view id) const {
+  std::vector<const Record*> found = caller_.find(node, list, id);
+  std::erase_if(found, [this](const Record* each) { return !caller_.rights.may_write(each->key); });
   return found;
+}
+
+// Programs that shared one Consul agent expect to remove each other's registrations.
+void Update::refuse_if_elsewhere(RecordsById Node::*list, std::string_view what) {
+  for (const auto& [name, node] : registry_.nodes()) {
+    if (node.has_agent() || node.is_of_catalog() || caller_.find(&node, list, argument_).empty()) {
+      continue;
+    }
+    return refuse(404, fmt::format(R"(Unknown {} ID "{}" on this machine, but the node {} has it; )"
+                                   "use /v1/catalog/deregister, or set consul.shared_agent",
+                                   what, argument_, name));
+  }
 }
 
 // The program that owns such a value renews it by comparing it.
@@ -92,13 +126,13 @@ Draft& Update::draft_of(const Record& record) {
 
 // An id that returns with another name replaces its earlier key.
 Draft& Update::put_service(const ServiceDefinition& service, std::string_view node,
-                           std::string_view host) {
+                           std::string_view host, const Record* moved) {
   if (config_.services.instances == InstanceRule::kPlain) {
     refuse(400, "Registrations are stored as JSON; set services.instances to auto or all");
   }
   const std::string key = layout_.instance_key(service.name, service.id, node);
-  const Record* moved = nullptr;
-  for (const Record* record : find(registry_.node(node), &Node::instances, service.id)) {
+  if (moved != nullptr) edit_.remove(*moved);
+  for (const Record* record : replaceable(registry_.node(node), &Node::instances, service.id)) {
     if (record->key == key) continue;
     edit_.remove(*record);
     moved = record;
@@ -109,17 +143,39 @@ Draft& Update::put_service(const ServiceDefinition& service, std::string_view no
   return draft;
 }
 
+// The instance under an earlier name of the caller's node. Several machines share the common node,
+// so its instance is only this machine's if the addresses do not say otherwise.
+const Record* Update::former_instance(const ServiceDefinition& service) const {
+  for (const Node* node : caller_.own_nodes()) {
+    if (node->name == caller_.machine.node()) continue;
+    for (const Record* record : replaceable(node, &Node::instances, service.id)) {
+      const std::string_view address = record->address;
+      const bool is_own = !node->is_common || address.starts_with("127.") || address == "::1" ||
+                          address == service.address || address == caller_.machine.host;
+      if (is_own && record->is_registered) return record;
+    }
+  }
+  return nullptr;
+}
+
 void Update::register_service() {
   const ServiceDefinition service = definitions_.agent_service(body_);
   std::vector<CheckDefinition> checks = definitions_.checks_of(service, body_);
   const std::optional<bool> replaces = flag_of(request_, "replace-existing-checks");
   if (!replaces) return refuse(400, "Invalid value for ?replace-existing-checks");
   if (is_refused()) return;
-  const std::string_view node = caller_.agent_name;
-  Draft& draft = put_service(service, node, caller_.host);
+  const std::string_view node = caller_.machine.node();
+  Draft& draft = put_service(service, node, caller_.machine.host, former_instance(service));
+  if (caller_.machine.has_agent) draft.stored["consul"]["agent"] = true;
   if (*replaces) draft.checks.clear();
   draft.ends_maintenance = *replaces;
   for (CheckDefinition& check : checks) put_check(draft, node, std::move(check));
+}
+
+void Update::deregister_service() {
+  const Node* node = caller_.own_node_with(&Node::instances, argument_);
+  node != nullptr ? remove_service(node, argument_)
+                  : refuse_if_elsewhere(&Node::instances, "service");
 }
 
 void Update::remove_service(const Node* node, std::string_view id) {
@@ -131,11 +187,18 @@ void Update::remove_service(const Node* node, std::string_view id) {
 // A node has each check once, so the check leaves its former owner.
 void Update::put_check(Draft& owner, std::string_view node, CheckDefinition check) {
   const std::string id = check.id;
-  const bool is_on_agent = node == config_.consul.node_name || !check.stored.contains("external");
+  const Node* home = registry_.node(node);
+  const bool is_on_agent = !check.stored.contains("external") ||
+                           (home != nullptr && (home->is_common || home->has_agent()));
   if (id == kAgentCheck && is_on_agent) return refuse(400, "The check ID serfHealth is reserved");
-  for (const Record* former : find(registry_.node(node), &Node::check_owners, id)) {
-    if (!edit_.removes(*former)) draft_of(*former).checks.erase(id);
+  for (const Record* former : replaceable(home, &Node::check_owners, id)) {
+    if (edit_.removes(*former)) continue;
+    const bool is_bystander = !edit_.has_draft(former->key);
+    Draft& draft = draft_of(*former);
+    draft.is_bystander |= is_bystander;
+    draft.checks.erase(id);
   }
+  owner.is_bystander = false;
   owner.checks[id] = std::move(check);
 }
 
@@ -152,7 +215,24 @@ void Update::attach_check(std::string_view own_node, CheckDefinition check) {
 }
 
 void Update::register_check() {
-  attach_check(caller_.agent_name, definitions_.agent_check(body_));
+  CheckDefinition check = definitions_.agent_check(body_);
+  const Node* home = caller_.own_node_with(&Node::instances, check.service_id);
+  attach_check(home != nullptr ? home->name : std::string_view(caller_.machine.node()),
+               std::move(check));
+}
+
+void Update::deregister_check() {
+  if (argument_ == kAgentCheck) return;
+  if (argument_ == kNodeMaintenance) {
+    for (const Node* node : caller_.own_nodes()) remove_check(node, argument_);
+  } else if (argument_.starts_with(kServiceMaintenance)) {
+    const std::string_view id = argument_.substr(kServiceMaintenance.size());
+    remove_check(caller_.own_node_with(&Node::instances, id), argument_);
+  } else if (const Node* node = caller_.own_node_with(&Node::check_owners, argument_)) {
+    remove_check(node, argument_);
+  } else {
+    refuse_if_elsewhere(&Node::check_owners, "check");
+  }
 }
 
 void Update::remove_check(const Node* node, std::string_view id) {
@@ -169,7 +249,8 @@ void Update::remove_check(const Node* node, std::string_view id) {
 }
 
 void Update::report(const client::CheckState& state) {
-  auto owners = find(caller_.agent_node(), &Node::check_owners, argument_);
+  auto owners = argument_ == kAgentCheck ? std::vector<const Record*>()
+                                         : find_own(&Node::check_owners, argument_);
   std::erase_if(owners, [&](const Record* owner) { return owner->check(argument_)->ttl_ms == 0; });
   // Some clients look for these words, and then register again.
   if (owners.empty()) {
@@ -215,16 +296,19 @@ void Update::set_maintenance(const Record& record, const std::optional<std::stri
 
 void Update::service_maintenance() {
   const std::optional<std::string> reason = maintenance_reason();
-  const auto found = find(caller_.agent_node(), &Node::instances, argument_);
+  const auto found = find_own(&Node::instances, argument_);
   if (found.empty()) refuse(404, fmt::format(R"(No service registered with ID "{}")", argument_));
   for (const Record* record : found) set_maintenance(*record, reason);
 }
 
 void Update::node_maintenance() {
   const std::optional<std::string> reason = maintenance_reason();
-  const std::string key = layout_.node_key(caller_.agent_name);
+  const std::string key = layout_.node_key(caller_.machine.node());
+  if (!reason) {
+    for (const Node* node : caller_.own_nodes()) remove_check(node, kNodeMaintenance);
+    return;
+  }
   if (const Record* record = registry_.string_at(key)) return set_maintenance(*record, reason);
-  if (!reason) return;
   edit_.draft(key);
   edit_.set(client::state_key(key, config_.services.prefix.size(), client::kMaintenanceLeaf),
             *reason);
@@ -239,19 +323,24 @@ std::string Update::catalog_node_name() {
   }
   std::string name = definitions_.name_in(body_, "Node");
   if (name.empty()) refuse(400, "Must provide node");
-  return name;
+  const Node* node = caller_.node_named(name);
+  return node != nullptr ? std::string(node->name) : name;
 }
 
 // Returns the node's address, which its instances without an address follow.
 std::string Update::put_node(const std::string& name) {
   const Node* node = registry_.node(name);
   std::string address = body_.text("Address");
-  if (node != nullptr && body_.flag("SkipNodeUpdate")) {
-    if (node->is_of_catalog()) return std::string(node->record->address);
-    return node->is_common ? caller_.host : std::string(node->address());
+  // An agent would undo the update with its next heartbeat.
+  if (node != nullptr && (body_.flag("SkipNodeUpdate") || node->has_agent())) {
+    return node->is_common ? caller_.machine.host : std::string(node->address());
   }
   if (address.empty()) refuse(400, "Must provide address, or SkipNodeUpdate for an existing node");
-  edit_.draft(layout_.node_key(name)).stored = definitions_.catalog_node(body_);
+  Json::object_t& stored = edit_.draft(layout_.node_key(name)).stored;
+  stored = definitions_.catalog_node(body_);
+  if (node != nullptr && !node->caller_name().empty() && node->address() == address) {
+    stored["consul"]["caller"] = node->caller_name();
+  }
   if (node == nullptr || (node->record && node->record->address == address)) return address;
   for (const auto& [id, instance] : node->instances) {
     if (instance->has_node_address) draft_of(*instance).stored["host"] = address;
@@ -286,6 +375,9 @@ void Update::catalog_deregister() {
   if (!check_id.empty()) return remove_check(node, check_id);
   // Consul's agent would register its services again, but here they would be lost.
   if (node->is_common) return refuse(400, "This node is the cluster; give a ServiceID or CheckID");
+  if (agents::is_alive(*node) && node->record->port != 0) {
+    return refuse(400, "This node is a running member; give a ServiceID or CheckID");
+  }
   if (node->record != nullptr) edit_.remove(*node->record);
   for (const auto& [id, instance] : node->instances) remove_service(node, id);
 }
@@ -320,11 +412,10 @@ std::vector<std::string_view> update_paths() {
 }
 
 tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& caller,
-                                        const Request& request) {
+                                        const Request& request, NameScript name_script) {
   const UpdateRow* row = std::ranges::find(kUpdateRows, path, &UpdateRow::path);
   CHECK(row != std::end(kUpdateRows));
-  const auto argument =
-      std::string_view(request.path).substr(std::min(path.size(), request.path.size()));
+  const std::string_view argument = argument_of(path, request.path);
   if (path.ends_with('/') && argument.empty()) return tl::unexpected(Refusal{400, "Missing ID"});
   if (request.body.size() > kDefinitionBytesMax) {
     return tl::unexpected(
@@ -332,7 +423,7 @@ tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& cal
   }
   const Result<Json> body = parse_json(row->has_body ? std::string_view(request.body) : "null");
   if (!body) return tl::unexpected(Refusal{400, body.error().message});
-  Update update(caller, request, argument, *body);
+  Update update(caller, request, argument, *body, std::move(name_script));
   (update.*row->plan)();
   return update.finish();
 }

@@ -15,10 +15,13 @@ struct Refusal {
   std::string message;
 };
 
+// See Definitions::name_script.
+using NameScript = std::function<std::string(std::vector<std::string> argv)>;
+
 // All have the method PUT.
 std::vector<std::string_view> update_paths();
 // `path` is one of update_paths(), and the request's path continues with its argument.
 tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& caller,
-                                        const Request& request);
+                                        const Request& request, NameScript name_script = {});
 
 }  // namespace kvorum::consul::registry

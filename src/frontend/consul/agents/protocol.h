@@ -1,0 +1,38 @@
+// What `kvorum agent` asks of a member, beyond Consul's API. All requests are PUT, and need a token
+// like any other. Any thread.
+//
+//   rights    [path...] -> [0 | kMayRead | kMayWrite | both...]
+//   heartbeat {Node, ID, Address, Insists, IsKnown, Meta, Checks, States, Digest}
+//             -> {Node, Datacenter, Instances?: [{Service, ID, Fingerprint}...]}
+//   publish   {Node, Service, ID, Value?, States} -> true
+//   dns       the bytes of a query -> those of its reply
+//
+// A path is a key without services.prefix. Instances are only listed if the digest is not theirs.
+// An agent publishes each check as one that it reports, so no member runs it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/sip_hash.h"
+#include "client/registry/registry.h"
+
+namespace kvorum::consul::agents {
+
+inline constexpr std::string_view kRightsPath = "/v1/kvorum/agent/rights";
+inline constexpr std::string_view kHeartbeatPath = "/v1/kvorum/agent/heartbeat";
+inline constexpr std::string_view kPublishPath = "/v1/kvorum/agent/publish";
+inline constexpr std::string_view kDnsPath = "/v1/kvorum/agent/dns";
+
+inline constexpr unsigned kMayRead = 1;
+inline constexpr unsigned kMayWrite = 2;
+
+// Of an instance's value, and the states of its checks by their ids. A digest is their sum.
+inline uint64_t fingerprint_of(std::string_view value, const client::ByName<std::string>& states) {
+  uint64_t hash = sip_hash({}, value);
+  for (const auto& [id, state] : states) hash = sip_hash({hash, sip_hash({}, id)}, state);
+  return hash;
+}
+
+}  // namespace kvorum::consul::agents
