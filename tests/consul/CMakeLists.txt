@@ -31,3 +31,7 @@ if(NOT KVORUM_SANITIZE)
   kvorum_process_test(consul.discovery SCRIPT discovery_test.py SECONDS 45
     LABELS consul long release)
 endif()
+
+if(NOT KVORUM_SANITIZE)
+  add_subdirectory(machines)
+endif()

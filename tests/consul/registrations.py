@@ -60,9 +60,9 @@ class Page(http.server.BaseHTTPRequestHandler):
 
 
 @contextlib.contextmanager
-def web_server(text):
+def web_server(text, port=0):
     """Its attribute `health` is the status of /health."""
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Page) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", port), Page) as server:
         server.text, server.health = text, 200
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:
