@@ -1,3 +1,4 @@
+kvorum_test(dns_test SOURCES consul_domain_test.cc relay_test.cc DEPENDS kvorum_dns LABELS dns)
 if(NOT TARGET kvorum)
   return()
 endif()

@@ -116,6 +116,8 @@ InstanceDetails read_details(Record& record) {
     for (const auto& [name, value] : details.meta) meta[name] = value;
     record.meta = record.keep(json_text(meta));
   }
+  record.dns_ttl_s = details.ttl_s;
+  record.priority = details.priority;
   record.weight = details.weight;
   record.warning_weight = details.warning_weight.value_or(details.weight);
   record.checks.reserve(details.checks.size());

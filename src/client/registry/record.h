@@ -4,6 +4,7 @@
 
 #include <forward_list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -102,8 +103,10 @@ struct Record {
   const StoredState* maintenance = nullptr;
   uint64_t created = 0;
   uint64_t modified = 0;
+  std::optional<uint32_t> dns_ttl_s;
   uint32_t prefix_bytes = 0;
   uint16_t port = 0;  // of a node: that of its member, if it has one
+  uint16_t priority = 1;
   uint16_t weight = 1;
   uint16_t warning_weight = 1;
   Kind kind = Kind::kOther;

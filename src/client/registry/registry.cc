@@ -46,6 +46,10 @@ bool ByNodeAndId::operator()(const Record* a, const Record* b) const {
   return std::tie(a->node, a->id, a->key, a) < std::tie(b->node, b->id, b->key, b);
 }
 
+bool Registry::ByAddress::operator()(const Record* a, const Record* b) const {
+  return std::tie(a->address, a->place, a) < std::tie(b->address, b->place, b);
+}
+
 std::string_view RegistryNode::address() const {
   if (record != nullptr && !record->address.empty()) return record->address;
   return is_common ? "" : name;
@@ -64,6 +68,8 @@ void Registry::clear() {
   summary_.clear();
   services_.clear();
   nodes_by_address_.clear();
+  capitalized_nodes_.clear();
+  instances_by_address_.clear();
   nodes_.clear();
   places_.clear();
   states_.clear();
@@ -174,8 +180,11 @@ void Registry::link_states(Record& record) {
 }
 
 RegistryNode& Registry::make_node(std::string_view name) {
-  const auto found = nodes_.try_emplace(std::string(name)).first;
+  const auto [found, is_new] = nodes_.try_emplace(std::string(name));
   found->second.name = found->first;
+  if (is_new && ascii_lower(name) != name) {
+    capitalized_nodes_.emplace(ascii_lower(name), found->first);
+  }
   return found->second;
 }
 
@@ -188,6 +197,7 @@ void Registry::list(const Record& record) {
     return update_server(node);
   }
   node.instances.emplace(record.id, &record);
+  instances_by_address_.insert(&record);
   ++made(node.services, record.service);
   services_[ascii_lower(record.service)].insert(&record);
   ServiceSummary& summary = made(summary_, record.service);
@@ -206,6 +216,7 @@ void Registry::unlist(const Record& record) {
     update_server(node);
   } else {
     erase_from(node.instances, record.id, record);
+    instances_by_address_.erase(&record);
     count_down(node.services, record.service);
     const auto service = services_.find(ascii_lower(record.service));
     service->second.erase(&record);
@@ -214,7 +225,9 @@ void Registry::unlist(const Record& record) {
     for (const std::string_view tag : record.tags) count_down(summary->second.tags, tag);
     if (--summary->second.instances == 0) summary_.erase(summary);
   }
-  if (!node.is_common && node.record == nullptr && node.instances.empty()) nodes_.erase(home);
+  if (node.is_common || node.record != nullptr || !node.instances.empty()) return;
+  capitalized_nodes_.erase({ascii_lower(node.name), node.name});
+  nodes_.erase(home);
 }
 
 void Registry::update_server(const RegistryNode& node) {
@@ -239,6 +252,18 @@ Health Registry::health_of(const Record& record) const {
 const RegistryNode* Registry::node(std::string_view name) const {
   const auto found = nodes_.find(name);
   return found == nodes_.end() ? nullptr : &found->second;
+}
+
+const RegistryNode* Registry::node_in_any_case(std::string_view name) const {
+  const auto found = capitalized_nodes_.lower_bound({std::string(name), {}});
+  return node(found != capitalized_nodes_.end() && found->first == name ? found->second : name);
+}
+
+void Registry::visit_at_address(std::string_view address,
+                                FunctionRef<bool(const Record&)> visit) const {
+  auto each = instances_by_address_.lower_bound(address);
+  while (each != instances_by_address_.end() && (*each)->address == address && visit(**each))
+    ++each;
 }
 
 std::vector<const Record*> Registry::nodes_at(std::string_view address) const {

@@ -83,6 +83,10 @@ class Registry {
 
   const ByName<RegistryNode>& nodes() const { return nodes_; }
   const RegistryNode* node(std::string_view name) const;
+  // `name` is in lower case. Of several such nodes, the one whose name comes first.
+  const RegistryNode* node_in_any_case(std::string_view name) const;
+  // The instances with this address, until `visit` returns false.
+  void visit_at_address(std::string_view address, FunctionRef<bool(const Record&)> visit) const;
   // The records of the nodes with this address.
   std::vector<const Record*> nodes_at(std::string_view address) const;
   // The name matches in any letter case.
@@ -115,6 +119,11 @@ class Registry {
     static std::string_view place_of(const std::unique_ptr<Record>& one) { return one->place; }
     bool operator()(const auto& a, const auto& b) const { return place_of(a) < place_of(b); }
   };
+  struct ByAddress {
+    using is_transparent = void;
+    bool operator()(const Record* a, std::string_view b) const { return a->address < b; }
+    bool operator()(const Record* a, const Record* b) const;
+  };
   using Places = std::multiset<std::unique_ptr<Record>, ByPlace>;
 
   void apply_state(const Change& change, size_t prefix_bytes);
@@ -133,6 +142,9 @@ class Registry {
   ByName<StoredState> states_;
   ByName<RegistryNode> nodes_;
   RecordsById nodes_by_address_;
+  // The names with capitals, after their forms in lower case.
+  std::set<std::pair<std::string, std::string_view>> capitalized_nodes_;
+  std::set<const Record*, ByAddress> instances_by_address_;
   ByName<Records> services_;  // in lower case
   ByName<ServiceSummary> summary_;
   ByName<std::unique_ptr<Record>> servers_;

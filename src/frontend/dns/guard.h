@@ -19,10 +19,15 @@ class Guard {
 
   explicit Guard(uint32_t answers_per_second);
 
+  void set_limit(uint32_t answers_per_second) { answers_per_second_ = answers_per_second; }
   // Appends the EDNS option for the reply to `options`.
   Cookie check_cookie(const Query& query, const net::SocketAddress& peer,
                       std::string& options) const;
   Verdict admit(const net::SocketAddress& peer, Monotonic now);
+  // Whether admit() would not answer now.
+  bool is_exhausted(const net::SocketAddress& peer, Monotonic now) {
+    return bucket_of(peer, now).queries >= answers_per_second_;
+  }
   // A long answer counts as several.
   void count_answer(const net::SocketAddress& peer, size_t bytes, Monotonic now);
 
@@ -34,7 +39,7 @@ class Guard {
 
   Bucket& bucket_of(const net::SocketAddress& peer, Monotonic now);
 
-  const uint32_t answers_per_second_;
+  uint32_t answers_per_second_;
   const SipKey cookie_secret_;
   const SipKey bucket_secret_;
   SystemClock clock_;

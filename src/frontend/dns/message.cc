@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "frontend/dns/consul/sections.h"
 #include "frontend/dns/knot.h"
 
 namespace kvorum::dns {
@@ -29,6 +30,10 @@ std::optional<uint32_t> serial_in(const knot_pkt_t* packet, knot_section_t which
 
 }  // namespace
 
+bool is_request(std::string_view bytes) {
+  return bytes.size() >= KNOT_WIRE_HEADER_SIZE && knot_wire_get_qr(octets_of(bytes)) == 0;
+}
+
 void FreePacket::operator()(knot_pkt* packet) const {
   knot_pkt_free(packet);
 }
@@ -50,9 +55,26 @@ uint16_t Query::type() const {
   return knot_pkt_qtype(packet());
 }
 
-size_t Query::udp_bytes_max() const {
+bool Query::is_transfer() const {
+  return type() == KNOT_RRTYPE_AXFR || type() == KNOT_RRTYPE_IXFR;
+}
+
+uint16_t Query::objection(bool may_update) const {
+  if (packet_->opt_rr != nullptr && knot_edns_get_version(packet_->opt_rr) != 0)
+    return KNOT_RCODE_BADVERS;
+  if (knot_wire_get_opcode(packet_->wire) != KNOT_OPCODE_QUERY && !may_update)
+    return KNOT_RCODE_NOTIMPL;
+  return knot_pkt_qclass(packet()) == KNOT_CLASS_IN ? KNOT_RCODE_NOERROR : KNOT_RCODE_REFUSED;
+}
+
+size_t Query::offered_udp_bytes() const {
+  constexpr size_t kDatagramBytesMax = 65'507;
   const size_t offered = packet_->opt_rr == nullptr ? 0 : knot_edns_get_payload(packet_->opt_rr);
-  return std::clamp<size_t>(offered, KNOT_WIRE_MIN_PKTSIZE, kUdpBytesMax);
+  return std::clamp<size_t>(offered, KNOT_WIRE_MIN_PKTSIZE, kDatagramBytesMax);
+}
+
+size_t Query::udp_bytes_max() const {
+  return std::min<size_t>(offered_udp_bytes(), kUdpBytesMax);
 }
 
 std::optional<uint32_t> Query::known_serial() const {
@@ -116,6 +138,25 @@ bool Message::put(std::string_view owner, uint16_t type, uint16_t record_class, 
       owner.size() > 1 && owner == view_of(packet_->lower_qname, packet_->qname_size);
   const uint16_t hint = asked ? KNOT_COMPR_HINT_QNAME : KNOT_COMPR_HINT_NONE;
   return knot_pkt_put(packet_.get(), hint, &set, KNOT_PF_NOTRUNC) == KNOT_EOK;
+}
+
+void Message::append(const Sections& sections) {
+  for (const auto section : {Sections::kAnswer, Sections::kAuthority, Sections::kAdditional}) {
+    const std::string_view bytes = sections.bytes(section);
+    CHECK(bytes.size() <= free_bytes());
+    packet_->size += bytes.copy(reinterpret_cast<char*>(packet_->wire + size()), bytes.size());
+    uint8_t* count = packet_->wire + KNOT_WIRE_OFFSET_ANCOUNT + sizeof(uint16_t) * section;
+    knot_wire_write_u16(count,
+                        static_cast<uint16_t>(knot_wire_read_u16(count) + sections.count(section)));
+  }
+}
+
+size_t Message::free_bytes() const {
+  return room() - packet_->reserved;
+}
+
+void Message::set_recursion_available() {
+  knot_wire_set_ra(packet_->wire);
 }
 
 size_t Message::size() const {

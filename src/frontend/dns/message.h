@@ -14,6 +14,11 @@ namespace kvorum::dns {
 
 inline constexpr size_t kMessageBytesMax = 65'535;
 
+class Sections;
+
+// Whether it has a header, and is no reply.
+bool is_request(std::string_view bytes);
+
 struct FreePacket {
   void operator()(knot_pkt* packet) const;
 };
@@ -29,6 +34,12 @@ class Query {
   const knot_pkt* packet() const { return packet_.get(); }
   std::string_view name() const;
   uint16_t type() const;
+  bool is_transfer() const;
+  // The error for an unknown version, opcode or class, or 0.
+  uint16_t objection(bool may_update = false) const;
+  // At least 512.
+  size_t offered_udp_bytes() const;
+  // The same, but at most 4096.
   size_t udp_bytes_max() const;
   // The serial that the sender of an IXFR query has.
   std::optional<uint32_t> known_serial() const;
@@ -51,9 +62,14 @@ class Message {
   void begin_additional();
   // Once a record does not fit, it and all later ones are left out.
   void add(std::string_view owner, uint16_t type, uint32_t ttl, std::string_view data);
+  // They must fit into free_bytes(), and follow no records but answers.
+  void append(const Sections& sections);
   bool full() const { return full_; }
   size_t size() const;
   size_t room() const;
+  // The same without the room for the OPT record.
+  size_t free_bytes() const;
+  void set_recursion_available();
   void set_authoritative();
   void set_truncated();
   // The bytes are valid until the next message begins.

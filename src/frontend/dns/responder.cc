@@ -14,14 +14,6 @@ constexpr unsigned kDeferralsMax = 4;
 // Compression cannot point further, and the longest record still fits behind this.
 constexpr size_t kTransferMessageBytes = 16'000;
 
-uint16_t objection_to(const knot_pkt_t* query, bool is_update) {
-  if (query->opt_rr != nullptr && knot_edns_get_version(query->opt_rr) != 0)
-    return KNOT_RCODE_BADVERS;
-  if (knot_wire_get_opcode(query->wire) != KNOT_OPCODE_QUERY && !is_update)
-    return KNOT_RCODE_NOTIMPL;
-  return knot_pkt_qclass(query) == KNOT_CLASS_IN ? KNOT_RCODE_NOERROR : KNOT_RCODE_REFUSED;
-}
-
 // Without an error, the request is unsigned or has the other key.
 std::string signature_problem(uint16_t error, std::string_view option) {
   if (error == KNOT_RCODE_BADKEY)
@@ -36,8 +28,7 @@ std::string signature_problem(uint16_t error, std::string_view option) {
 bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out) {
   using Cookie = Guard::Cookie;
   using Verdict = Guard::Verdict;
-  if (request.bytes.size() < KNOT_WIRE_HEADER_SIZE || knot_wire_get_qr(octets_of(request.bytes)))
-    return true;
+  if (!is_request(request.bytes)) return true;
   if (request.deferrals == 0 && !request.update_code)
     (request.tcp ? counters_->tcp_requests : counters_->udp_requests).add();
   const uint8_t opcode = knot_wire_get_opcode(octets_of(request.bytes));
@@ -48,7 +39,7 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   const Cookie cookie = edns_ ? guard_.check_cookie(query_, request.peer, options_) : Cookie::kNone;
   const uint16_t signature_error = signer_.check_request(query_, parsed);
   const bool exempt = request.tcp || cookie == Cookie::kValid || signer_.has_valid_request() ||
-                      !settings_.is_rate_limited(request.peer);
+                      !settings_.rate_limit.applies_to(request.peer);
   const Verdict verdict = exempt || request.deferrals > 0 ? Verdict::kAnswer : admit(request, now);
   if (verdict == Verdict::kDrop) return true;
 
@@ -61,7 +52,7 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   } else if (signature_error != 0) {
     note_refusal(request, signature_error);
     code = KNOT_RCODE_NOTAUTH;
-  } else if (const uint16_t objection = objection_to(query_.packet(), is_update)) {
+  } else if (const uint16_t objection = query_.objection(is_update)) {
     code = objection;
   } else if (verdict == Verdict::kChallenge && cookie == Cookie::kUnverified) {
     code = KNOT_RCODE_BADCOOKIE;
@@ -73,8 +64,7 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
     code = *outcome;
   } else if (catalog == nullptr) {
     code = KNOT_RCODE_SERVFAIL;
-  } else if (query_.type() == KNOT_RRTYPE_AXFR || query_.type() == KNOT_RRTYPE_IXFR ||
-             (query_.type() == KNOT_RRTYPE_SOA && step_for(request))) {
+  } else if (query_.is_transfer() || (query_.type() == KNOT_RRTYPE_SOA && step_for(request))) {
     code = transfer(request, catalog->tree(), out);
   } else {
     const Lookup::Outcome outcome = lookup_.answer(*catalog, query_, request.arrived, now);

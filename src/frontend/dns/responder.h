@@ -9,29 +9,19 @@
 #include "frontend/dns/counters.h"
 #include "frontend/dns/guard.h"
 #include "frontend/dns/lookup.h"
+#include "frontend/dns/request.h"
 #include "frontend/dns/serial_steps.h"
 #include "frontend/dns/tsig.h"
 #include "frontend/dns/updates/update.h"
-#include "net/reply_body.h"
 
 namespace kvorum::dns {
-
-struct Request {
-  std::string_view bytes;
-  const net::SocketAddress& peer;
-  bool tcp = false;
-  Monotonic arrived{0};
-  unsigned deferrals = 0;
-  std::optional<uint16_t> update_code{};  // the outcome, once the update has been executed
-  net::ReplyBody* body = nullptr;         // if the reply is appended to its text: counts a transfer
-};
 
 class Responder {
  public:
   explicit Responder(const Settings& settings, const SerialSteps* steps = nullptr)
       : settings_(settings),
         steps_(steps),
-        guard_(settings.options.rate_limit),
+        guard_(settings.rate_limit.answers_per_second),
         lookup_(settings, message_),
         signer_(settings.key.get(), settings.update_key.get()) {}
 

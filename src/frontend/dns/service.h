@@ -9,6 +9,7 @@
 
 #include "frontend/dns/live_catalog.h"
 #include "frontend/dns/notifier.h"
+#include "frontend/dns/responder.h"
 #include "frontend/dns/tcp_clients.h"
 #include "frontend/dns/updates/updater.h"
 #include "net/datagram_socket.h"

@@ -63,6 +63,7 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
     records.push_back({owner, record.type, record.data, details.ttl_s, rank});
   };
   const Record address = address_record(endpoint);
+  if (address.data.empty()) return fail("has a host name that DNS cannot carry");
   const bool is_host = address.type == kHostAlias;
   const std::string& target = is_host ? address.data : plain.empty() ? literal : plain;
   const client::Health health = judge ? judge(details) : client::Health::kPassing;

@@ -20,16 +20,6 @@ constexpr uint32_t kRefreshSeconds = 60;
 constexpr uint32_t kRetrySeconds = 5;
 constexpr uint32_t kExpireSeconds = 86'400;
 
-// By default, the addresses that the internet does not route: a reply to them reaches no stranger.
-// An operator who has tightened the limit gets no exceptions without asking for them.
-std::vector<std::string> trusted_networks_in(const Config::Dns& options) {
-  if (!options.trusted_networks.empty() || options.rate_limit < Config::Dns().rate_limit) {
-    return options.trusted_networks;
-  }
-  return {"127.0.0.0/8",    "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10",
-          "169.254.0.0/16", "::1",        "fc00::/7",      "fe80::/10"};
-}
-
 std::optional<Settings::Grant> parse_grant(std::string_view text) {
   const size_t slash = text.rfind('/');
   const std::string name = wire_name(text.substr(0, slash));
@@ -71,6 +61,27 @@ Status read_keys_and_grants(const Config::Dns& options, Settings& settings) {
 
 }  // namespace
 
+// By default, the addresses that the internet does not route: a reply to them reaches no stranger.
+// An operator who has tightened the limit gets no exceptions without asking for them.
+Result<RateLimit> RateLimit::from(uint32_t answers_per_second, std::vector<std::string> trusted) {
+  if (trusted.empty() && answers_per_second >= Config::Dns().rate_limit) {
+    trusted = {"127.0.0.0/8",    "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10",
+               "169.254.0.0/16", "::1",        "fc00::/7",      "fe80::/10"};
+  }
+  RateLimit limit{answers_per_second, {}};
+  for (const std::string& text : trusted) {
+    const Result<net::IpNetwork> network = net::IpNetwork::parse(text);
+    if (!network) return fail("dns.trusted_networks: {}", network.error().message);
+    limit.trusted_networks.push_back(*network);
+  }
+  return limit;
+}
+
+bool RateLimit::applies_to(const net::SocketAddress& peer) const {
+  const auto has_peer = [&](const net::IpNetwork& network) { return network.contains(peer.get()); };
+  return answers_per_second != 0 && std::ranges::none_of(trusted_networks, has_peer);
+}
+
 Result<Settings> Settings::from(const Config& config) {
   Settings settings;
   settings.options = config.dns;
@@ -101,11 +112,9 @@ Result<Settings> Settings::from(const Config& config) {
       return fail("dns.secondaries: write '{}' as ip or ip:port", text);
     settings.secondaries.push_back(resolved->front());
   }
-  for (const std::string& text : trusted_networks_in(config.dns)) {
-    const Result<net::IpNetwork> network = net::IpNetwork::parse(text);
-    if (!network) return fail("dns.trusted_networks: {}", network.error().message);
-    settings.trusted_networks.push_back(*network);
-  }
+  const auto limit = RateLimit::from(config.dns.rate_limit, config.dns.trusted_networks);
+  if (!limit) return tl::unexpected(limit.error());
+  settings.rate_limit = *limit;
   if (Status s = read_keys_and_grants(config.dns, settings); !s) return tl::unexpected(s.error());
   return settings;
 }
@@ -141,11 +150,6 @@ std::vector<std::string> Settings::patterns() const {
 
 bool Settings::is_secondary(const net::SocketAddress& peer) const {
   return std::ranges::find(secondaries, ip_of(peer), ip_of) != secondaries.end();
-}
-
-bool Settings::is_rate_limited(const net::SocketAddress& peer) const {
-  const auto has_peer = [&](const net::IpNetwork& network) { return network.contains(peer.get()); };
-  return options.rate_limit != 0 && std::ranges::none_of(trusted_networks, has_peer);
 }
 
 std::string ip_text(const net::SocketAddress& address) {

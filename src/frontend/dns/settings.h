@@ -15,6 +15,15 @@ namespace kvorum::dns {
 
 class TsigKey;
 
+struct RateLimit {
+  // From dns.rate_limit and dns.trusted_networks.
+  static Result<RateLimit> from(uint32_t answers_per_second, std::vector<std::string> trusted);
+  bool applies_to(const net::SocketAddress& peer) const;
+
+  uint32_t answers_per_second = 0;  // 0: none
+  std::vector<net::IpNetwork> trusted_networks;
+};
+
 struct Settings {
   struct Place {
     bool is_service = false;
@@ -30,7 +39,6 @@ struct Settings {
 
   static Result<Settings> from(const Config& config);
   bool is_secondary(const net::SocketAddress& peer) const;
-  bool is_rate_limited(const net::SocketAddress& peer) const;
   bool may_update(std::string_view name, uint16_t type) const;
   // The longest prefix decides. Nothing if the key has none.
   std::optional<Place> place_of(std::string_view key) const;
@@ -45,7 +53,7 @@ struct Settings {
   std::string nameserver;
   std::string default_soa;
   std::vector<std::string> zones;  // including the domain
-  std::vector<net::IpNetwork> trusted_networks;
+  RateLimit rate_limit;
   std::vector<net::SocketAddress> secondaries;
   std::shared_ptr<const TsigKey> key;         // may be null
   std::shared_ptr<const TsigKey> update_key;  // may be null, or the same

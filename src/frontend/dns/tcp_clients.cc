@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "frontend/dns/knot.h"
+#include "frontend/dns/message.h"
+#include "frontend/dns/records.h"
 #include "net/connection_set.h"
 
 namespace kvorum::dns {
@@ -45,7 +47,9 @@ size_t TcpClients::on_input(net::Connection& connection, std::string_view input)
                           &body};
     const Progress progress = respond_(request, client.id, body.text());
     body.send_to(connection);
-    if (progress != Progress::kAnswered) {
+    if (progress == Progress::kRelayed) {
+      if (++client.relayed > client.relayed_replies) connection.pause_reading();
+    } else if (progress != Progress::kAnswered) {
       if (progress == Progress::kDeferred) ++client.deferrals;
       connection.pause_reading();
       break;
@@ -82,6 +86,16 @@ void TcpClients::finish_update(uint64_t id, uint16_t code) {
   for (auto& [connection, client] : clients_) {
     if (client.id != id) continue;
     client.update_code = code;
+    return connection->resume_reading();
+  }
+}
+
+void TcpClients::finish_relayed(uint64_t id, std::string_view reply) {
+  for (auto& [connection, client] : clients_) {
+    if (client.id != id || connection->closed()) continue;
+    connection->out().append(wire_u16(static_cast<uint16_t>(reply.size()))).append(reply);
+    if (++client.relayed_replies > client.relayed) return;  // on_input() is still running
+    if (connection->output_bytes() > kMessageBytesMax) return wait_until_drained(*connection);
     return connection->resume_reading();
   }
 }

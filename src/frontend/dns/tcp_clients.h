@@ -5,7 +5,7 @@
 #include <functional>
 #include <map>
 
-#include "frontend/dns/responder.h"
+#include "frontend/dns/request.h"
 #include "net/connection.h"
 #include "net/memory_holders.h"
 
@@ -14,8 +14,9 @@ namespace kvorum::dns {
 class TcpClients final : public net::MemoryHolders, private net::ConnectionHandler {
  public:
   static constexpr uint32_t kConnectionsMax = 128;
-  enum class Progress : uint8_t { kAnswered, kDeferred, kUpdating };
-  // See Responder::respond. After kUpdating, the client waits for finish_update().
+  enum class Progress : uint8_t { kAnswered, kDeferred, kUpdating, kRelayed };
+  // See Responder::respond. After kUpdating, the client waits for finish_update(). After
+  // kRelayed, it waits for finish_relayed(), which may already have been called.
   using Respond = std::function<Progress(const Request&, uint64_t client, std::string& out)>;
 
   TcpClients(net::EventLoop& loop, size_t output_bytes_max, Respond respond)
@@ -24,6 +25,7 @@ class TcpClients final : public net::MemoryHolders, private net::ConnectionHandl
   void accept(net::Fd socket);
   void retry_deferred();
   void finish_update(uint64_t id, uint16_t code);
+  void finish_relayed(uint64_t id, std::string_view reply);
   void close_idle();
   void close_all();
 
@@ -37,6 +39,8 @@ class TcpClients final : public net::MemoryHolders, private net::ConnectionHandl
     unsigned deferrals = 0;
     uint64_t id = 0;
     std::optional<uint16_t> update_code{};
+    uint64_t relayed = 0;
+    uint64_t relayed_replies = 0;
   };
 
   size_t on_input(net::Connection& connection, std::string_view input) override;
