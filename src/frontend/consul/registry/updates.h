@@ -22,6 +22,6 @@ using NameScript = std::function<std::string(std::vector<std::string> argv)>;
 std::vector<std::string_view> update_paths();
 // `path` is one of update_paths(), and the request's path continues with its argument.
 tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& caller,
-                                        const Request& request, NameScript name_script = {});
+                                        const Request& request, const NameScript& name_script = {});
 
 }  // namespace kvorum::consul::registry
