@@ -89,8 +89,22 @@ Result<Endpoint> parse_location(std::string_view text) {
   return valid.map([&] { return std::move(endpoint); });
 }
 
+// Consul takes any text as an address. Docker's host names can have only digits, and Java adds the
+// zone to an IPv6 address.
+Result<Endpoint> parse_registered_host(std::string_view host) {
+  Result<Endpoint> endpoint = parse_location(host);
+  if (endpoint) return endpoint;
+  if (const size_t mark = host.find('%'); mark != std::string_view::npos) {
+    std::string address(host.substr(0, mark));
+    if (!is_address_of(AF_INET6, address) || !is_plain_name(host.substr(mark + 1))) return endpoint;
+    return Endpoint{Endpoint::Kind::kIpv6, std::move(address)};
+  }
+  if (host.size() > kHostBytesMax || !is_plain_name(host)) return endpoint;
+  return Endpoint{Endpoint::Kind::kName, std::string(host)};
+}
+
 // As CoreDNS keeps it: {"host": …, "port": …}, in any letter case. etcd's resolver has "Addr".
-Result<Endpoint> parse_object(std::string_view text) {
+Result<Endpoint> parse_object(std::string_view text, bool& from_consul) {
   // Only the top level is kept, so that no depth can exhaust the stack.
   const auto is_shallow = [](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
     return depth <= 1;
@@ -104,12 +118,15 @@ Result<Endpoint> parse_object(std::string_view text) {
     const bool names_host = name == "address" || name == "addr" || name == "ip";
     if (value.is_string() && (name == "host" || (names_host && host.empty()))) {
       host = value.get<std::string>();
+    } else if (key == "consul") {
+      from_consul = value.is_object();
     } else if (name == "port" && !value.is_null()) {
       port = value.is_string() ? value.get<std::string>() : value.is_number() ? value.dump() : "?";
     }
   }
   if (host.empty()) return fail(R"(is JSON without "host"; write {{"host":"10.0.0.1","port":80}})");
-  Result<Endpoint> endpoint = parse_location(without_blanks(host));
+  Result<Endpoint> endpoint =
+      (from_consul ? parse_registered_host : parse_location)(without_blanks(host));
   if (!endpoint || port.empty() || port == "0") return endpoint;
   return set_port(*endpoint, port).map([&] { return std::move(*endpoint); });
 }
@@ -163,9 +180,11 @@ Result<Endpoint> parse_endpoint(std::string_view value) {
   if (value.size() > 1 && value.starts_with('"') && value.ends_with('"')) {
     value = value.substr(1, value.size() - 2);
   }
-  Result<Endpoint> endpoint = value.starts_with('{') ? parse_object(value) : parse_location(value);
+  bool from_consul = false;
+  Result<Endpoint> endpoint =
+      value.starts_with('{') ? parse_object(value, from_consul) : parse_location(value);
   // A word such as "up" is more likely a status than a host.
-  if (endpoint && endpoint->kind == Endpoint::Kind::kName && endpoint->port == 0 &&
+  if (endpoint && !from_consul && endpoint->kind == Endpoint::Kind::kName && endpoint->port == 0 &&
       endpoint->host.find('.') == std::string::npos) {
     return fail("is a single word; if that is a host, add its port or its domain");
   }

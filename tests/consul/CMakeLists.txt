@@ -35,3 +35,11 @@ endif()
 if(NOT KVORUM_SANITIZE)
   add_subdirectory(machines)
 endif()
+kvorum_process_test(consul.registry_parity SCRIPT registry_parity_test.py SECONDS 10
+  LABELS consul long)
+if(NOT KVORUM_SANITIZE)
+  kvorum_process_test(consul.registry_parity_control SCRIPT registry_parity_test.py
+    ARGUMENTS --real-consul SECONDS 30 LABELS consul long release)
+  kvorum_process_test(consul.random_comparison SCRIPT random_comparison_test.py SECONDS 120
+    LABELS consul long release)
+endif()

@@ -272,7 +272,8 @@ class RestrictedUsers(Case):
         squatter = json.dumps({"host": "127.0.0.1", "consul": {}, "checks": checks})
         self.redis("SET", "services/web/db1", squatter)
         own = {"CheckID": "own", **PASSING}
-        register(self.agent, "db", "db1", token, Checks=[{"CheckID": "service:db1", **PASSING}, own])
+        usual = {"CheckID": "service:db1", **PASSING}
+        register(self.agent, "db", "db1", token, Checks=[usual, own])
         body = {"Checks": ["service:db1", "own", "serfHealth"]}
         session = self.agent.put("/v1/session/create", body, token=token).json["ID"]
         for name in ("service:db1", "own"):

@@ -150,6 +150,7 @@ void read_consul_members(const RecordJson& json, Record& record) {
   if (const std::string_view host = text_in(json, "host"); record.is_instance() && !host.empty()) {
     record.address = record.keep(host);
   }
+  if (record.meta.empty() && member_of(json, "meta").is_object()) record.meta = "{}";
   record.has_node_address = member_of(own, "node_address") == true;
   record.tag_override = member_of(own, "tag_override") == true;
   record.is_of_catalog |= member_of(own, "catalog") == true;

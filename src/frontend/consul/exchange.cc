@@ -45,6 +45,8 @@ void Exchange::begin(net::HttpRequest http, bool is_head) {
   if (!choose_route() || !check_scope()) return;
   if (route_->kind == Route::Kind::kOpen && !is_head) return route_->serve(*this);
   if (route_->kind == Route::Kind::kLocal) request_.consistency = Freshness::kEventual;
+  if (takes_cache() && !context_.backend.knows_leader())
+    request_.consistency = Freshness::kEventual;
   if (route_->fails_without_leader && !context_.backend.knows_leader()) {
     return refuse(500, "No cluster leader");
   }
@@ -64,26 +66,18 @@ bool Exchange::choose_route() {
   for (const Route& route : context_.routes) {
     if (is_route_of(route.path, path) && route.path.size() > longest.size()) longest = route.path;
   }
-  std::string allowed = "OPTIONS";
+  std::string allowed;
   for (const Route& route : context_.routes) {
     if (route.path != longest) continue;
     if (route.method == request_.method) route_ = &route;
     allowed.append(",").append(route.method);
   }
-  if (route_ != nullptr) return true;
-  if (const std::string refusal = refusal_of_path(path); !refusal.empty()) {
-    refuse(501, refusal);
-  } else if (longest.empty()) {
-    refuse(404, "Invalid URL path: kvorum has no such route of Consul's API");
-  } else {
-    add_header("Allow", allowed);
-    refuse(405, fmt::format("method {} not allowed", request_.method));
-  }
-  return false;
+  if (route_ == nullptr) answer_without_route(*this, allowed);
+  return route_ != nullptr;
 }
 
 bool Exchange::check_scope() {
-  const std::string_view datacenter = request_.get("dc");
+  const std::string_view datacenter = request_.is_for_agent() ? "" : request_.get("dc");
   if (!datacenter.empty() && datacenter != context_.config.consul.datacenter) {
     refuse(500, "No path to datacenter: this cluster is only that of consul.datacenter");
   } else if (!route_->filters && !request_.get("filter").empty()) {
@@ -221,6 +215,7 @@ bool Exchange::blocks(uint64_t revision, const std::vector<Awaited>& awaited) {
   add_header("X-Consul-Index", std::to_string(index));
   add_header("X-Consul-KnownLeader", context_.backend.knows_leader() ? "true" : "false");
   add_header("X-Consul-LastContact", std::to_string(contact));
+  if (takes_cache()) add_header("X-Cache", "MISS");
   constexpr std::string_view kModes[] = {"stale", "leader", "consistent"};
   add_header("X-Consul-Effective-Consistency", kModes[static_cast<size_t>(request_.consistency)]);
   return false;
@@ -234,7 +229,16 @@ void Exchange::wake(Freshness level) {
   catch_up_and_serve(level);
 }
 
+// Consul's agent serves these from its cache while it has no servers.
+bool Exchange::takes_cache() const {
+  const std::string_view path = route_->path;
+  return request_.has("cached") && request_.consistency != Freshness::kLinearizable &&
+         route_->kind == Route::Kind::kRead &&
+         (path.starts_with("/v1/catalog/") || path.starts_with("/v1/health/"));
+}
+
 bool Exchange::refuses_when_cut_off() {
+  if (takes_cache() && context_.backend.is_cut_off()) request_.consistency = Freshness::kEventual;
   if (request_.consistency == Freshness::kEventual || !context_.backend.is_cut_off()) return false;
   refuse(500, "No cluster leader");
   return true;

@@ -63,6 +63,7 @@ class Exchange final : public Replier, public std::enable_shared_from_this<Excha
   bool take_place();
   bool find_machine();
   void wake(client::Freshness level);
+  bool takes_cache() const;
   bool refuses_when_cut_off();
   void set_deadline();
   void on_timer();

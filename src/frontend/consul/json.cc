@@ -91,6 +91,13 @@ const Json* Fields::find(std::string_view name) const {
   return nullptr;
 }
 
+bool Fields::is_null(std::string_view name) const {
+  if (!object_.is_object()) return false;
+  return std::ranges::any_of(object_.get_ref<const Json::object_t&>(), [name](const auto& member) {
+    return member.second.is_null() && names_field(member.first, name);
+  });
+}
+
 std::string Fields::text(std::string_view name) const {
   const Json* value = find(name);
   if (value != nullptr && value->is_string()) return value->get<std::string>();
@@ -101,12 +108,14 @@ std::string Fields::text(std::string_view name) const {
 std::vector<std::string> Fields::texts(std::string_view name) const {
   const Json* list = find(name);
   if (list == nullptr) return {};
-  const auto is_text = [](const Json& value) { return value.is_string(); };
-  if (list->is_array() && std::all_of(list->begin(), list->end(), is_text)) {
-    return list->get<std::vector<std::string>>();
+  const auto is_text = [](const Json& value) { return value.is_string() || value.is_null(); };
+  if (!list->is_array() || !std::all_of(list->begin(), list->end(), is_text)) {
+    reject(name, "a list of strings");
+    return {};
   }
-  reject(name, "a list of strings");
-  return {};
+  std::vector<std::string> all;
+  for (const Json& value : *list) all.push_back(value.is_null() ? "" : value.get<std::string>());
+  return all;
 }
 
 bool Fields::flag(std::string_view name) const {

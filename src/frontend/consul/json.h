@@ -50,7 +50,9 @@ class Fields {
   Fields(const Json& object, std::string& error);
 
   const Json* find(std::string_view name) const;
+  bool is_null(std::string_view name) const;
   std::string text(std::string_view name) const;
+  // A null element is an empty text.
   std::vector<std::string> texts(std::string_view name) const;
   bool flag(std::string_view name) const;
   std::optional<uint64_t> number(std::string_view name,

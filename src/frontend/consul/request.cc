@@ -1,6 +1,7 @@
 #include "frontend/consul/request.h"
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <utility>
@@ -48,9 +49,11 @@ Status read_consistency(Request& request) {
 
 Status read_blocking(Request& request) {
   if (const std::string_view text = request.get("wait"); !text.empty()) {
-    const auto wait = parse_duration(text);
+    // A client that subtracts the time that has passed can send a negative one.
+    const bool is_negative = text.starts_with('-');
+    const auto wait = parse_duration(text.substr(is_negative ? 1 : 0));
     if (!wait) return fail("Invalid wait time");
-    if (wait->count() > 0) {
+    if (wait->count() > 0 && !is_negative) {
       request.wait = std::min(std::chrono::ceil<std::chrono::milliseconds>(*wait), kWaitMax);
     }
   }
@@ -62,6 +65,16 @@ Status read_blocking(Request& request) {
   return ok();
 }
 
+std::string escaped_for_location(std::string_view text) {
+  std::string escaped;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool is_plain = (byte < 0x80 && std::isalnum(byte) != 0) || c == '/';
+    escaped += is_plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return escaped;
+}
+
 }  // namespace
 
 std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text) {
@@ -70,6 +83,7 @@ std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text) {
                              {"s", 1e9}, {"m", 60e9}, {"h", 3600e9}};
   constexpr std::string_view kDigits = "0123456789.";
   constexpr double kNanosecondsMax = 9e18;
+  if (text.starts_with('+')) text.remove_prefix(1);
   if (text == "0") return std::chrono::nanoseconds(0);
   double total = 0;
   do {
@@ -85,6 +99,23 @@ std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text) {
   } while (!text.empty());
   if (total > kNanosecondsMax) return std::nullopt;
   return std::chrono::nanoseconds(std::llround(total));
+}
+
+std::string format_duration(std::chrono::nanoseconds time) {
+  const auto in = [](std::chrono::nanoseconds part, double unit) {
+    return static_cast<double>(part.count()) / unit;
+  };
+  using namespace std::chrono_literals;
+  if (time > 0ns && time < 1us) return fmt::format("{}ns", time.count());
+  if (time > 0ns && time < 1ms) return fmt::format("{}µs", in(time, 1e3));
+  if (time > 0ns && time < 1s) return fmt::format("{}ms", in(time, 1e6));
+  std::string text;
+  if (time >= 1h) text += fmt::format("{}h", time / 1h);
+  if (time >= 1min) text += fmt::format("{}m", time % 1h / 1min);
+  text += fmt::format("{:.9f}", in(time % 1min, 1e9));
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.ends_with('.')) text.pop_back();
+  return text + 's';
 }
 
 Result<Request> Request::parse(net::HttpRequest http) {
@@ -104,8 +135,11 @@ Result<Request> Request::parse(net::HttpRequest http) {
   }
   request.wants_text = http.header("accept").starts_with("text/plain");
   request.token = token_of(http, request.get("token"));
-  if (Status valid = read_consistency(request); !valid) return tl::unexpected(valid.error());
-  if (Status valid = read_blocking(request); !valid) return tl::unexpected(valid.error());
+  // Some clients add their default parameters to every request. They matter only in queries.
+  const bool is_query = request.method == "GET" && !request.is_for_agent();
+  for (const Status& valid : {read_consistency(request), read_blocking(request)}) {
+    if (!valid && is_query) return tl::unexpected(valid.error());
+  }
   return request;
 }
 
@@ -120,6 +154,18 @@ std::vector<std::string_view> Request::all(std::string_view name) const {
     values.emplace_back(each->second);
   }
   return values;
+}
+
+std::string Request::url_with_single_slashes() const {
+  std::string url = escaped_for_location(path);
+  const auto are_slashes = [](char a, char b) { return a == '/' && b == '/'; };
+  url.erase(std::unique(url.begin(), url.end(), are_slashes), url.end());
+  char mark = '?';
+  for (const auto& [name, value] : parameters) {
+    url += fmt::format("{}{}={}", std::exchange(mark, '&'), escaped_for_location(name),
+                       escaped_for_location(value));
+  }
+  return url;
 }
 
 }  // namespace kvorum::consul

@@ -21,8 +21,11 @@ constexpr uint64_t index_of(uint64_t revision) {
   return revision + 1;
 }
 
-// duration = "0" | {number ("ns" | "us" | "µs" | "ms" | "s" | "m" | "h")}, as in Go, but unsigned.
+// duration = ["+"] ("0" | {number ("ns" | "us" | "µs" | "ms" | "s" | "m" | "h")}), as in Go.
 std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text);
+
+// As Go writes it, such as "1m30s" or "250ms".
+std::string format_duration(std::chrono::nanoseconds time);
 
 // token = [user ":"] password
 struct Token {
@@ -41,6 +44,10 @@ struct Request {
   // The first value, or an empty text.
   std::string_view get(std::string_view name) const;
   std::vector<std::string_view> all(std::string_view name) const;
+  // These routes describe the agent itself, so Consul ignores parameters such as ?dc there.
+  bool is_for_agent() const { return path.starts_with("/v1/agent/"); }
+  // Where Consul redirects a path that has "//".
+  std::string url_with_single_slashes() const;
 
   std::string_view method;
   std::string path;

@@ -57,4 +57,23 @@ std::string refusal_of_parameters(const Request& request) {
   return {};
 }
 
+void answer_without_route(Replier& replier, std::string_view methods) {
+  const Request& request = replier.request();
+  if (request.path.find("//") != std::string::npos) {
+    replier.add_header("Location", request.url_with_single_slashes());
+    return replier.reply_empty(301);
+  }
+  // Load balancers and scripts test this for the words of an agent without a web interface.
+  if (request.path == "/") return replier.reply(200, "text/plain; charset=utf-8", "Consul Agent");
+  if (const std::string refusal = refusal_of_path(request.path); !refusal.empty()) {
+    return replier.refuse(501, refusal);
+  }
+  if (methods.empty()) {
+    return replier.refuse(404, "Invalid URL path: kvorum has no such route of Consul's API");
+  }
+  replier.add_header("Allow", fmt::format("OPTIONS{}", methods));
+  if (request.method == "OPTIONS") return replier.reply_empty();
+  replier.refuse(405, fmt::format("method {} not allowed", request.method));
+}
+
 }  // namespace kvorum::consul

@@ -1,16 +1,19 @@
-// The parts of Consul's API that kvorum leaves out. Both functions return the body of the refusal,
-// or an empty text. Any thread.
+// The parts of Consul's API that kvorum leaves out, and other requests without a route. Any thread.
 #pragma once
 
 #include <string>
 #include <string_view>
 
-#include "frontend/consul/request.h"
+#include "frontend/consul/replier.h"
 
 namespace kvorum::consul {
 
-// For a path that has no route.
+// Both return the body of the refusal, or an empty text. `path` has no route.
 std::string refusal_of_path(std::string_view path);
 std::string refusal_of_parameters(const Request& request);
+
+// Replies to a request that no route serves. `methods` are those of the routes with its path, each
+// after a comma.
+void answer_without_route(Replier& replier, std::string_view methods);
 
 }  // namespace kvorum::consul

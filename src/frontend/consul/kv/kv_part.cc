@@ -1,7 +1,6 @@
 #include "frontend/consul/kv/kv_part.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "base/glob.h"
@@ -36,29 +35,11 @@ struct KvRead {
   uint64_t revision = 0;  // of the state that was read
 };
 
-std::string escaped_for_location(std::string_view text) {
-  std::string escaped;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool is_plain = (byte < 0x80 && std::isalnum(byte) != 0) || c == '/';
-    escaped += is_plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return escaped;
-}
-
 // As in Consul, so that the names "/a" and "a" do not become two entries.
 bool redirects_double_slash(Exchange& exchange) {
   const Request& request = exchange.request();
   if (request.path.find("//") == std::string::npos) return false;
-  std::string url = escaped_for_location(request.path);
-  const auto are_slashes = [](char a, char b) { return a == '/' && b == '/'; };
-  url.erase(std::unique(url.begin(), url.end(), are_slashes), url.end());
-  char mark = '?';
-  for (const auto& [name, value] : request.parameters) {
-    url += fmt::format("{}{}={}", std::exchange(mark, '&'), escaped_for_location(name),
-                       escaped_for_location(value));
-  }
-  exchange.add_header("Location", url);
+  exchange.add_header("Location", request.url_with_single_slashes());
   exchange.reply_empty(301);
   return true;
 }

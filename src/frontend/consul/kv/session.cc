@@ -49,7 +49,11 @@ Result<Session> Session::parse(std::string_view json) {
   session.lock_delay = lock_delay_in(fields).value_or(session.lock_delay);
   session.node_checks = fields.texts("NodeChecks");
   for (const std::string& id : fields.texts("Checks")) session.node_checks.push_back(id);
-  if (fields.find("NodeChecks") == nullptr && fields.find("Checks") == nullptr) {
+  // In Consul, null replaces the default too.
+  const auto is_absent = [&](const char* name) {
+    return fields.find(name) == nullptr && !fields.is_null(name);
+  };
+  if (is_absent("NodeChecks") && is_absent("Checks")) {
     session.node_checks.emplace_back(client::kAgentCheck);
   }
   if (const Json* checks = fields.find("ServiceChecks")) {
@@ -91,7 +95,8 @@ std::string Session::record() const {
   json["LockDelay"] = fmt::format("{}ns", lock_delay.count());
   json["Agent"] = agent;
   for (const auto& [id, owner] : owners) {
-    json["Owners"][id] = {{"Node", owner.node}, {"Service", owner.service}, {"Common", owner.is_common}};
+    json["Owners"][id] = {
+        {"Node", owner.node}, {"Service", owner.service}, {"Common", owner.is_common}};
   }
   json["lease_ms"] = lease_ms();
   json["delay_ms"] = std::chrono::ceil<std::chrono::milliseconds>(lock_delay).count();

@@ -37,7 +37,8 @@ Status SessionCondition::test(const client::Registry& registry) const {
   if (*check == client::kAgentCheck && !service && has_no_agent) return ok();
   const auto owners_on = [this](const client::RegistryNode* one) {
     std::vector<const Record*> all = owners_of(one, *check);
-    std::erase_if(all, [this](const Record* owner) { return service && owner->service != *service; });
+    std::erase_if(all,
+                  [this](const Record* owner) { return service && owner->service != *service; });
     return all;
   };
   std::vector<const Record*> owners = owners_on(home);
@@ -92,7 +93,8 @@ void bind_session(Session& session, const client::Registry& registry, const Mach
     if (owners.empty()) continue;
     registry::sort_by_claim(owners, id, &rights);
     const Record& owner = *owners.front();
-    session.owners[id] = {std::string(owner.node), std::string(owner.service), owner.node == common};
+    session.owners[id] = {std::string(owner.node), std::string(owner.service),
+                          owner.node == common};
   }
 }
 

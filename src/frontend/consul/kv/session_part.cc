@@ -267,7 +267,7 @@ void SessionPart::renew_known(Exchange& exchange, const Known* known) {
 void SessionPart::info(Exchange& exchange) {
   const std::string id(exchange.argument());
   const Known* known = exchange.rights().may_read(records_ + id) ? find(id) : nullptr;
-  if (exchange.blocks(known != nullptr ? known->revision : revision_, {{records_ + id}})) return;
+  if (exchange.blocks(revision_, {{records_ + id}})) return;
   exchange.reply_json(known != nullptr ? fmt::format("[{}]", json_of(id, *known)) : "[]");
 }
 

@@ -12,6 +12,30 @@ namespace kvorum::consul::registry {
 
 namespace {
 
+// Tries both cases of each letter, as far as some node's name begins so.
+const Node* node_in_any_case(const ByName<Node>& nodes, std::string_view name) {
+  std::vector<std::string> starts(1);
+  for (const char lower : client::ascii_lower(name)) {
+    std::vector<std::string> longer;
+    const auto extend = [&](std::string start) {
+      const auto next = nodes.lower_bound(start);
+      if (next != nodes.end() && next->first.starts_with(start)) longer.push_back(std::move(start));
+    };
+    for (const std::string& start : starts) {
+      extend(start + lower);
+      if (lower >= 'a' && lower <= 'z') extend(start + static_cast<char>(lower - 'a' + 'A'));
+    }
+    // Many names that differ only in case must not make this slow.
+    constexpr size_t kStartsMax = 16;
+    longer.resize(std::min(longer.size(), kStartsMax));
+    starts = std::move(longer);
+  }
+  for (const std::string& start : starts) {
+    if (const auto found = nodes.find(start); found != nodes.end()) return &found->second;
+  }
+  return nullptr;
+}
+
 class CatalogQuery : public Query {
  public:
   explicit CatalogQuery(const Question& question);
@@ -27,9 +51,10 @@ class CatalogQuery : public Query {
   void health_state();
 
  private:
-  bool blocks(std::string_view topic) {
-    return replier_.blocks(topics_.revision_of(topic), {{std::string(topic)}});
-  }
+  bool blocks(std::string_view topic) { return blocks(topic, topic, false); }
+  // Reports the revision of `counted`. `with_nodes`: the result also depends on all nodes.
+  bool blocks(std::string_view counted, std::string_view awaited, bool with_nodes);
+  void read_tags();
   bool selects(const Node& node) const { return node_meta_.accepts(render_.meta_of(node)); }
   bool selects(const Record& record);
   void add_check(const ShownCheck& shown);
@@ -43,8 +68,7 @@ class CatalogQuery : public Query {
     return !node.is_common || node.record != nullptr || !node.instances.empty() ||
            registry_.servers().contains(node.name);
   }
-  // With the revision of a node that the argument names by its address.
-  const Node* node_unless_blocked(bool& is_blocked);
+  const Node* node_unless_blocked(std::string_view counted, bool& is_blocked);
   void summarize(const Record& record, ByName<client::ServiceSummary>& summary);
   ByName<client::ServiceSummary> selected_summary();
   void node_with_services(bool by_id);
@@ -61,9 +85,28 @@ CatalogQuery::CatalogQuery(const Question& question) : Query(question) {
     const std::string_view name = http::take_until(pair, ':');
     node_meta_.operands.push_back(Filter::member_is(name, pair));
   }
+}
+
+void CatalogQuery::read_tags() {
   for (const std::string_view tag : replier_.request().all("tag")) {
     if (!tag.empty()) tags_.push_back(http::lower_case(tag));
   }
+}
+
+bool CatalogQuery::blocks(std::string_view counted, std::string_view awaited, bool with_nodes) {
+  uint64_t revision = topics_.revision_of(counted);
+  std::vector<Awaited> topics{{std::string(awaited)}};
+  const auto add_topic = [&](std::string_view topic) {
+    revision = std::max(revision, topics_.revision_of(topic));
+    topics.push_back({std::string(topic)});
+  };
+  if (with_nodes) add_topic(kNodesTopic);
+  // A user sees the checks of the nodes on which it sees an instance.
+  if (counted == kChecksTopic && !caller_.sees_all()) {
+    revision = std::max(revision, topics_.revision_of(kValuesTopic));
+    if (awaited == kChecksTopic) add_topic(kValuesTopic);
+  }
+  return replier_.blocks(revision, topics);
 }
 
 bool CatalogQuery::selects(const Record& record) {
@@ -111,15 +154,13 @@ std::vector<const Record*> CatalogQuery::instances() const {
   return all;
 }
 
-const Node* CatalogQuery::node_unless_blocked(bool& is_blocked) {
+const Node* CatalogQuery::node_unless_blocked(std::string_view counted, bool& is_blocked) {
   const Node* node = caller_.node_named(argument_);
-  const std::string topic = node_topic(node != nullptr ? node->name : argument_);
   // An address can come to name another node.
   const bool is_alias = (node == nullptr || node->name != argument_) &&
                         net::resolve({std::string(argument_), 0, {}}, true);
-  const std::string other(is_alias ? kNodesTopic : std::string_view(topic));
-  is_blocked = replier_.blocks(std::max(topics_.revision_of(topic), topics_.revision_of(other)),
-                               {{topic}, {other}});
+  if (node == nullptr) node = node_in_any_case(registry_.nodes(), argument_);
+  is_blocked = blocks(counted, node_topic(node != nullptr ? node->name : argument_), is_alias);
   return node;
 }
 
@@ -170,6 +211,7 @@ void CatalogQuery::catalog_services() {
 }
 
 void CatalogQuery::catalog_service() {
+  read_tags();
   if (blocks(service_topic(argument_))) return;
   out_ += '[';
   for (const Record* instance : instances()) {
@@ -190,7 +232,7 @@ void CatalogQuery::catalog_nodes() {
 
 void CatalogQuery::node_with_services(bool by_id) {
   bool is_blocked = false;
-  const Node* node = node_unless_blocked(is_blocked);
+  const Node* node = node_unless_blocked(kValuesTopic, is_blocked);
   if (is_blocked) return;
   if (node == nullptr || !caller_.sees(*node)) {
     return finish(by_id ? "null" : R"({"Node":null,"Services":null})");
@@ -213,6 +255,7 @@ void CatalogQuery::node_with_services(bool by_id) {
 // Health
 
 void CatalogQuery::health_service() {
+  read_tags();
   const std::optional<bool> only_passing = flag_of(replier_.request(), "passing");
   if (!only_passing) return replier_.refuse(400, "Invalid value for ?passing");
   if (blocks(service_topic(argument_))) return;
@@ -228,7 +271,7 @@ void CatalogQuery::health_service() {
 }
 
 void CatalogQuery::health_checks() {
-  if (blocks(service_topic(argument_))) return;
+  if (blocks(kChecksTopic, service_topic(argument_), !node_meta_.accepts_all())) return;
   const std::vector<const Record*> all = instances();
   finish_list([&] {
     for (const Record* instance : all) {
@@ -240,7 +283,7 @@ void CatalogQuery::health_checks() {
 
 void CatalogQuery::health_node() {
   bool is_blocked = false;
-  const Node* node = node_unless_blocked(is_blocked);
+  const Node* node = node_unless_blocked(kChecksTopic, is_blocked);
   if (is_blocked) return;
   finish_list([&] {
     if (node != nullptr) {
@@ -252,7 +295,8 @@ void CatalogQuery::health_node() {
 void CatalogQuery::health_state() {
   const bool is_any = argument_ == "any";
   const bool only_failing = !is_any && argument_ != "passing";
-  if (blocks(only_failing ? kFailingTopic : kChecksTopic)) return;
+  if (blocks(kChecksTopic, only_failing ? kFailingTopic : kChecksTopic, !node_meta_.accepts_all()))
+    return;
   const auto add_in_state = [&](const ShownCheck& shown) {
     if (is_any || client::name_of(shown.state.health) == argument_) add_check(shown);
   };

@@ -81,8 +81,8 @@ void CatalogUpdate::catalog_deregister() {
   if (agents::is_alive(*node) && node->record->port != 0) {
     return refuse(400, "This node is a running member; give a ServiceID or CheckID");
   }
-  if (node->record != nullptr) edit_.remove(*node->record);
   for (const auto& [id, instance] : node->instances) remove_service(node, id);
+  if (node->record != nullptr) edit_.remove(*node->record);
 }
 
 template <void (CatalogUpdate::*kPlan)()>

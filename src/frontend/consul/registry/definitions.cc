@@ -36,15 +36,38 @@ void put_if_given(Json::object_t& object, const char* name, Json value) {
   if (is_given(&value)) object[name] = std::move(value);
 }
 
+// Replies tell an empty object from a missing one, as Consul's do.
+void put_unless_null(Json::object_t& object, const char* name, Json value) {
+  if (!value.is_null()) object[name] = std::move(value);
+}
+
+// Replies show these for an instance without tagged addresses, so only the others store them.
+void add_own_tagged_addresses(ServiceDefinition& service) {
+  Json& own = service.stored["consul"];
+  const auto endpoint = client::parse_endpoint(service.address);
+  if (!own.contains("tagged_addresses") || !endpoint || endpoint->host != service.address) return;
+  if (endpoint->kind == client::Endpoint::Kind::kName) return;
+  const int version = endpoint->kind == client::Endpoint::Kind::kIpv4 ? 4 : 6;
+  const auto port = service.stored.find("port");
+  const Json address{{"Address", service.address},
+                     {"Port", port == service.stored.end() ? Json(0) : port->second}};
+  for (const char* network : {"lan", "wan"}) {
+    own["tagged_addresses"].emplace(fmt::format("{}_ipv{}", network, version), address);
+  }
+}
+
 Json headers_in(const Fields& fields) {
   const Json* headers = fields.find("Header");
   if (!is_given(headers)) return {};
   const auto is_text = [](const Json& value) { return value.is_string(); };
-  for (const Json& values : *headers) {
+  Json kept;
+  for (const auto& [name, values] : headers->items()) {
+    if (values.is_null() && headers->is_object()) continue;
     const bool are_texts = values.is_array() && std::all_of(values.begin(), values.end(), is_text);
     if (!headers->is_object() || !are_texts) fields.reject("Header", "an object of string lists");
+    kept[name] = values;
   }
-  return *headers;
+  return kept;
 }
 
 bool has_target(const Fields& fields) {
@@ -92,10 +115,16 @@ std::string Definitions::name_in(const Fields& fields, std::string_view field,
 Json Definitions::strings_in(const Fields& fields, std::string_view field) {
   const Json* object = fields.find(field);
   if (object == nullptr) return {};
-  const auto is_text = [](const Json& value) { return value.is_string(); };
-  if (object->is_object() && std::all_of(object->begin(), object->end(), is_text)) return *object;
-  fields.reject(field, "an object of strings");
-  return {};
+  const auto is_text = [](const Json& value) { return value.is_string() || value.is_null(); };
+  if (!object->is_object() || !std::all_of(object->begin(), object->end(), is_text)) {
+    fields.reject(field, "an object of strings");
+    return {};
+  }
+  Json strings = *object;
+  for (Json& value : strings) {
+    if (value.is_null()) value = "";
+  }
+  return strings;
 }
 
 // Services and nodes
@@ -141,7 +170,7 @@ ServiceDefinition Definitions::service(const Fields& fields, std::string_view na
   Json::object_t& stored = service.stored;
   put_if_given(stored, "port", fields.number("Port", kUint16Max).value_or(0));
   put_if_given(stored, "tags", fields.texts("Tags"));
-  put_if_given(stored, "meta", strings_in(fields, "Meta"));
+  put_unless_null(stored, "meta", strings_in(fields, "Meta"));
   if (const Json* object = fields.find("Weights")) {
     const Fields weights(*object, error_);
     if (const uint64_t passing = weights.number("Passing", kUint16Max).value_or(0); passing > 0) {
@@ -162,6 +191,7 @@ ServiceDefinition Definitions::agent_service(const Fields& body) {
   if (body.find("Weights") != nullptr && !definition.stored.contains("weight")) {
     reject("Invalid Weights: Passing must be greater than 0");
   }
+  add_own_tagged_addresses(definition);
   return definition;
 }
 
@@ -177,9 +207,9 @@ Json::object_t Definitions::catalog_node(const Fields& body) {
   Json::object_t own;
   put_if_given(own, "id", body.text("ID"));
   put_if_given(own, "address", body.text("Address"));
-  put_if_given(own, "tagged_addresses", strings_in(body, "TaggedAddresses"));
+  put_unless_null(own, "tagged_addresses", strings_in(body, "TaggedAddresses"));
   Json::object_t stored;
-  put_if_given(stored, "meta", strings_in(body, "NodeMeta"));
+  put_unless_null(stored, "meta", strings_in(body, "NodeMeta"));
   stored["consul"] = std::move(own);
   return stored;
 }
@@ -368,7 +398,8 @@ std::vector<CheckDefinition> Definitions::catalog_checks(const Fields& body) {
         put_if_given(definition, member, from.text(member));
       }
       for (const char* member : {"Interval", "Timeout", "DeregisterCriticalServiceAfter"}) {
-        if (milliseconds_in(from, member) > 0) definition[member] = *from.find(member);
+        const auto time = from.duration(member);
+        if (time && time->count() > 0) definition[member] = format_duration(*time);
       }
       put_if_given(definition, "TLSSkipVerify", from.flag("TLSSkipVerify"));
       put_if_given(definition, "Header", headers_in(from));

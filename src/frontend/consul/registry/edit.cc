@@ -107,6 +107,9 @@ void Edit::write_states(const std::string& key, const Draft& draft) {
     const std::string& after = old == nullptr || is_reported ? check.state : before;
     if (old == nullptr || moves || after != before || ttl_ms != old->ttl_ms) {
       set(folder + leaf, after, ttl_ms);
+    } else if (has_ttl && !check.state.empty() && old->stored != nullptr) {
+      plan_.restarts.push_back(
+          {"RENEW", folder + leaf, old->stored->value, std::to_string(ttl_ms)});
     }
   }
   if (origin != nullptr && origin->maintenance != nullptr && !draft.ends_maintenance) {

@@ -18,6 +18,9 @@ struct Plan {
   // Comes first. If this RENEW returns 1, the commands only run with `outlasts_renewal`.
   std::optional<client::Request> renewal;
   bool outlasts_renewal = false;
+  // RENEW key value milliseconds, for each TTL check that is registered again without a change.
+  // These are left out if the user may not run them.
+  std::vector<client::Request> restarts{};
 };
 
 // The next value of an instance or a node.

@@ -42,6 +42,18 @@ bool is_selector(Shape shape, Path path) {
   return lists(". ") || (path.size() == 1 && lists(" "));
 }
 
+// The value that a field of the service mesh has in every instance, or nothing.
+std::string_view mesh_value_of(Shape shape, const std::string& selector) {
+  const std::string_view start = shape == Shape::kHealthEntry    ? "Service."
+                                 : shape == Shape::kCatalogEntry ? "Service"
+                                                                 : "";
+  if (shape == Shape::kNode || shape == Shape::kCheck || !selector.starts_with(start)) return {};
+  const std::string_view rest = std::string_view(selector).substr(start.size());
+  if (rest == "Connect.Native") return "false";
+  return rest == "Proxy.DestinationServiceName" || rest == "Proxy.DestinationServiceID" ? R"("")"
+                                                                                        : "";
+}
+
 class FilterParser {
  public:
   FilterParser(std::string_view text, Shape shape) : rest_(text), shape_(shape) {}
@@ -150,12 +162,15 @@ class FilterParser {
       value = operand();
       if (is_reversed) selector.swap(value);
     }
+    filter.value = json_string(fmt::format("{}", fmt::join(value, ".")));
+    const std::string dotted = fmt::format("{}", fmt::join(selector, "."));
+    if (const std::string_view constant = mesh_value_of(shape_, dotted); !constant.empty()) {
+      return {filter.accepts(constant) ? Filter::Kind::kAll : Filter::Kind::kAny};
+    }
     if (!is_selector(shape_, selector)) {
-      reject(fmt::format(R"(Selector "{}" is not valid, or kvorum does not support it)",
-                         fmt::join(selector, ".")));
+      reject(fmt::format(R"(Selector "{}" is not valid, or kvorum does not support it)", dotted));
     }
     for (const std::string& name : selector) filter.path.push_back(json_string(name));
-    filter.value = json_string(fmt::format("{}", fmt::join(value, ".")));
     return filter;
   }
 

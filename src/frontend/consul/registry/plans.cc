@@ -21,7 +21,11 @@ for pass = 1, 2 do
   local at = expected + 2
   while ARGV[at] do
     local last = at + ARGV[at]
-    if pass == 2 then
+    if ARGV[at + 1] == 'RENEW' then
+      if pass == 2 and redis.acl_check_cmd(unpack(ARGV, at + 1, last)) then
+        redis.call(unpack(ARGV, at + 1, last))
+      end
+    elseif pass == 2 then
       redis.call(unpack(ARGV, at + 1, last))
     elseif not redis.acl_check_cmd(unpack(ARGV, at + 1, last)) then
       return redis.error_reply('NOPERM this user may not run ' .. ARGV[at + 1])
@@ -44,9 +48,15 @@ struct PlanCall {
     }
     for (const client::Request& command : plan.commands) {
       if (!plan.expected.contains(command[1])) keys.push_back(command[1]);
-      arguments.push_back(std::to_string(command.size()));
-      arguments.insert(arguments.end(), command.begin(), command.end());
+      add(command);
     }
+    // Their keys are not declared, because a user who may not write those would be refused.
+    for (const client::Request& command : plan.restarts) add(command);
+  }
+
+  void add(const client::Request& command) {
+    arguments.push_back(std::to_string(command.size()));
+    arguments.insert(arguments.end(), command.begin(), command.end());
   }
 
   client::Request keys;

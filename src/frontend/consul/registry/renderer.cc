@@ -122,6 +122,7 @@ void Renderer::tagged_addresses(std::string_view head, const Record& instance) {
   if (!instance.tagged_addresses.empty()) return raw(head, instance.tagged_addresses);
   using enum client::Endpoint::Kind;
   if (instance.address_kind == kName || instance.has_node_address || instance.is_of_catalog) return;
+  if (instance.address.find('%') != std::string_view::npos) return;
   out += head;
   for (const std::string_view network : {R"({"lan_ipv)", R"(},"wan_ipv)"}) {
     number(network, instance.address_kind == kIpv4 ? 4 : 6);

@@ -1,4 +1,6 @@
 // Topics: what a query of the registry can wait for, and the revision at which each has changed.
+// As in Consul, only a service has an index of its own. The queries of a node or of failing checks
+// wait for their topic, but report the revision of all values or all checks.
 // Used by the registry's thread.
 #pragma once
 
@@ -27,6 +29,7 @@ class Topics final : private client::Registry::Observer {
   void clear();
   // Deletions before this revision have left no trace, so no topic is older.
   void set_loaded_at(uint64_t revision) { loaded_at_ = revision; }
+  // Not for kFailingTopic or the topic of a node.
   uint64_t revision_of(std::string_view topic) const;
 
  private:
@@ -34,8 +37,11 @@ class Topics final : private client::Registry::Observer {
   void removed(const Record& record) override;
   void state_changed(const Record& record, client::Health before, bool is_only_output) override;
 
-  void touch_value(const Record& record, size_t instances_of_lone_node);
+  const Record* other_version_of(const Record& record) const;
+  void touch_instance(const Record& record, bool is_added);
+  void touch_node(const Record& record);
   void touch_checks(const Record& record);
+  void touch_readers(const Record& record);
   void touch(std::string_view topic);
   void forget(const std::string& topic);
 

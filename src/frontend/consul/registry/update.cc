@@ -115,8 +115,10 @@ void Update::remove_check(const Node* node, std::string_view id) {
 }
 
 void Update::set_maintenance(const Record& record, const std::optional<std::string>& reason) {
-  if (reason) return edit_.set_state(record, client::kMaintenanceLeaf, *reason, 0);
-  edit_.remove_state(record, client::kMaintenanceLeaf);
+  if (!reason) return edit_.remove_state(record, client::kMaintenanceLeaf);
+  // As in Consul, the first reason stays.
+  const client::StoredState* begun = record.maintenance;
+  edit_.set_state(record, client::kMaintenanceLeaf, begun != nullptr ? begun->value : *reason, 0);
 }
 
 }  // namespace kvorum::consul::registry
