@@ -34,7 +34,10 @@ TEST_F(RemoteCallers, KeepTheirOwnInstancesUnderOneId) {
 TEST_F(RemoteCallers, CannotRemoveEachOthersInstancesThroughTheAgent) {
   ASSERT_TRUE(put(kOne, kRegister, R"({"Name":"web","Address":"one.example"})"));
   ASSERT_TRUE(put(kTwo, kRegister, R"({"Name":"web","Address":"two.example"})"));
-  for (int i = 0; i < 2; ++i) ASSERT_TRUE(put(kTwo, "/v1/agent/service/deregister/web"));
+  ASSERT_TRUE(put(kTwo, "/v1/agent/service/deregister/web"));
+  const auto again = put(kTwo, "/v1/agent/service/deregister/web");
+  ASSERT_FALSE(again);
+  EXPECT_EQ(again.error().status, 404);
   EXPECT_EQ(passing_hosts(), "one.example");
 }
 
