@@ -73,6 +73,11 @@ void Mirror::begin() {
   });
 }
 
+void Mirror::narrow(std::vector<Source> sources) {
+  sources_ = std::move(sources);
+  last_failure_.clear();
+}
+
 void Mirror::reload() {
   copy_.abandoned(nullptr);
   disconnect(fell_behind(), {});

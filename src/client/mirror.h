@@ -73,6 +73,8 @@ class Mirror final : private LocalLink::Owner {
   bool is_subscribed() const { return link_.is_open() && attempt_.is_subscribed; }
   // Sends an eventual read, on the connection of the changes. Only while is_subscribed().
   void ask(const Request& request, LocalLink::OnValue on_reply);
+  // Drops some sources. Their changes come without values until the next load.
+  void narrow(std::vector<Source> sources);
   // These two load everything again, and may be called by the copy. A `pause` adds to the usual
   // one.
   void reload();
@@ -95,7 +97,7 @@ class Mirror final : private LocalLink::Owner {
   void ask_for_sync();
 
   const LocalAccess access_;
-  const std::vector<Source> sources_;
+  std::vector<Source> sources_;
   Copy& copy_;
   const Warn warn_;
   LocalLink link_;

@@ -72,8 +72,8 @@ class Resolver:
         except TimeoutError as error:
             raise TimeoutError(f"{error}, but {self.outcome(name, kind)}") from None
 
-    def wait_ready(self):
-        self.wait(f"absent.{DOMAIN}", "A", "NXDOMAIN")
+    def wait_ready(self, domain=DOMAIN):
+        self.wait(f"absent.{domain}", "A", "NXDOMAIN")
 
     def serial(self, zone):
         return self.ask(zone, "SOA", tcp=True).answer[0][0].serial
@@ -84,12 +84,12 @@ def wait(condition, what):
 
 
 @contextlib.contextmanager
-def serving(*flags, parent=None):
+def serving(*flags, parent=None, domain=DOMAIN):
     """A single node with a DNS port. Yields the server, a client and a resolver."""
     resolver = Resolver(free_port())
     with harness.running("kvorum", *resolver.flags(), *flags, parent=parent) as server:
         with harness.Client(server.port, timeout=WAIT_SECONDS) as client:
-            resolver.wait_ready()
+            resolver.wait_ready(domain)
             yield server, client, resolver
 
 

@@ -1,5 +1,5 @@
 // Applies events to a catalog, then answers a query over UDP and TCP. Every reply must be well
-// formed, and removing the keys must leave nothing behind.
+// formed, and removing the keys must leave nothing behind. Consul's domain is on.
 //
 //   input := { key " " watch message ";" } "|" query
 #include <algorithm>
@@ -16,6 +16,7 @@ Settings fuzzed_settings() {
   Config config;
   config.dns.secondaries = {"127.0.0.1"};
   config.dns.rate_limit = 0;
+  config.consul.port = 8500;
   return Settings::from(config).value();
 }
 
@@ -37,10 +38,10 @@ void check_reply(std::string_view query, std::string_view reply) {
   CHECK(reply.size() == kHeaderBytes || parsed.parse(reply));
 }
 
-void ask(Responder& responder, Catalog& catalog, Request request) {
+void ask(Responder& responder, const View& view, Request request) {
   std::string out;
-  while (!responder.respond(request, &catalog, request.arrived, out)) {
-    CHECK(!catalog.take_checks().empty(), "nothing would resume this query");
+  while (!responder.respond(request, view, request.arrived, out)) {
+    CHECK(!view.catalog->lifetimes().take_checks().empty(), "nothing would resume this query");
     ++request.deferrals;
   }
   if (!request.tcp && !out.empty()) return check_reply(request.bytes, out);
@@ -60,28 +61,40 @@ void check_lines(const Settings& settings, const Change& change) {
     if (!line) continue;
     record.rank = Rank::kOwn;
     const std::string key = record_key(settings.options.record_prefix, record.owner, record.type);
-    CHECK(parser.parse(key, "", *line).records == std::vector{record});
+    CHECK(parser.parse(key, *line).records == std::vector{record});
   }
 }
 
 void run(std::string_view input) {
   static const Settings settings = fuzzed_settings();
   static Responder responder(settings);
-  Catalog catalog(settings);
-  const size_t bytes_before = catalog.tree().bytes();
+  static ConsulDomain domain;
+  client::Registry registry(settings.layout);
+  const bool feeds = input.size() % 2 == 0;
+  Catalog catalog(settings, registry, feeds);
+  const auto apply = [&](const Change& change) {
+    catalog.prepare(change);
+    if (!feeds) registry.apply(change);
+    catalog.apply(change);
+  };
+  const size_t bytes_before = catalog.bytes();
   std::vector<std::string> keys;
   for (std::string_view events = take_until(input, '|'); !events.empty();) {
     std::string_view event = take_until(events, ';');
     keys.emplace_back(take_until(event, ' '));
     const Change change = change_of(keys.back(), event);
-    catalog.apply(change);
+    apply(change);
     check_lines(settings, change);
   }
   for (const bool tcp : {false, true}) {
-    ask(responder, catalog, {input, settings.secondaries[0], tcp, std::chrono::seconds(1)});
+    ask(responder, {&catalog, &registry},
+        {input, settings.secondaries[0], tcp, std::chrono::seconds(1)});
+    const std::string reply =
+        domain.answer(input, {tcp}, registry, {}, [](const client::Record&) { return true; });
+    if (!reply.empty()) check_reply(input, reply);
   }
-  for (const std::string& key : keys) catalog.apply(change_of(key, "del 100-0"));
-  CHECK(catalog.tree().bytes() == bytes_before);
+  for (const std::string& key : keys) apply(change_of(key, "del 100-0"));
+  CHECK(catalog.bytes() == bytes_before);
 }
 
 }  // namespace

@@ -12,6 +12,11 @@ LiveRegistry::LiveRegistry(net::EventLoop& loop, LocalAccess access, RegistryLay
 void LiveRegistry::add(Consumer& consumer) {
   consumers_.push_back(&consumer);
   if (mirror_ && consumer.sources().empty()) return;
+  mirror_.emplace(loop_, access_, all_sources(), static_cast<Copy&>(*this),
+                  [this](const Error& why) { warn(why); });
+}
+
+std::vector<Mirror::Source> LiveRegistry::all_sources() const {
   std::vector<Mirror::Source> sources;
   for (const std::string& prefix : registry_.prefixes()) {
     sources.push_back({prefix, kInstanceBytesMax, sources.empty()});
@@ -19,15 +24,21 @@ void LiveRegistry::add(Consumer& consumer) {
   for (const Consumer* each : consumers_) {
     std::ranges::move(each->sources(), std::back_inserter(sources));
   }
-  mirror_.emplace(loop_, access_, std::move(sources), static_cast<Copy&>(*this),
-                  [this](const Error& why) {
-                    for (Consumer* each : consumers_) each->cannot_load(why);
-                  });
+  return sources;
+}
+
+void LiveRegistry::warn(const Error& why) {
+  const auto leaves = [&](const Consumer* each) { return each->leaves_after(why); };
+  if (std::ranges::any_of(consumers_, leaves)) return;
+  for (Consumer* each : consumers_) each->cannot_load(why);
 }
 
 void LiveRegistry::remove(Consumer& consumer) {
   std::erase(consumers_, &consumer);
-  if (!consumers_.empty()) return;
+  if (!consumers_.empty()) {
+    if (!consumer.sources().empty()) mirror_->narrow(all_sources());
+    return;
+  }
   mirror_.reset();
   registry_.clear();
 }
@@ -42,7 +53,10 @@ void LiveRegistry::apply(const Change& change) {
   for (Consumer* consumer : consumers_) {
     if (is_for_all || consumer->wants_all_changes()) consumer->apply(change);
   }
-  registry_.apply(change);
+  if (!consumers_.front()->feeds_registry()) registry_.apply(change);
+  for (Consumer* consumer : consumers_) {
+    if (is_for_all || consumer->wants_all_changes()) consumer->applied(change);
+  }
 }
 
 void LiveRegistry::commit(bool loaded) {

@@ -19,6 +19,13 @@ class LiveRegistry final : private Mirror::Copy {
    public:
     // Besides those of the registry.
     virtual std::vector<Mirror::Source> sources() const { return {}; }
+    // Follows apply(), once the registry has the change.
+    virtual void applied(const Change& /*change*/) {}
+    // Only for a sole consumer: it passes the changes that it needs to the registry by itself.
+    virtual bool feeds_registry() const { return false; }
+    // Whether it will remove itself, because its sources may have caused this error. The others
+    // are then not told that the keys cannot be loaded.
+    virtual bool leaves_after(const Error& /*why*/) const { return false; }
     // A new reason for which the keys cannot be loaded.
     virtual void cannot_load(const Error& /*why*/) {}
   };
@@ -40,6 +47,8 @@ class LiveRegistry final : private Mirror::Copy {
   Mirror& mirror() { return *mirror_; }
 
  private:
+  std::vector<Mirror::Source> all_sources() const;
+  void warn(const Error& why);
   void clear() override;
   void apply(const Change& change) override;
   void commit(bool loaded) override;

@@ -86,7 +86,7 @@ bool read_instance(const RegistryLayout& layout, const Record::Source& source, R
   if (source.holder == Record::Holder::kMember && !name->instance.empty()) return false;
   const bool has_address = endpoint->port != 0 || endpoint->kind != Endpoint::Kind::kName;
   if (!has_address && is_index(path)) return false;
-  if (!check_instance(layout.rule, path, source.field, record.value, *endpoint)) return false;
+  if (!check_instance(layout.rule, path, record.element(), record.value, *endpoint)) return false;
   record.service = name->service;
   // The instance's name alone would not be unique on the node.
   record.id = std::string_view(record.place).substr(record.prefix_bytes);
@@ -180,6 +180,15 @@ CheckState RecordCheck::state() const {
   const Check check{.kind = kind, .initial = initial};
   if (stored == nullptr) return CheckState::of(check, std::nullopt);
   return CheckState::of(check, stored->value);
+}
+
+Record::Source Record::Source::of(const Change& change, size_t prefix_bytes) {
+  Source source{change.item.first, prefix_bytes, change.value};
+  if (change.item.second) {
+    source.holder = change.is_member ? Holder::kMember : Holder::kField;
+    (change.is_member ? source.value : source.field) = *change.item.second;
+  }
+  return source;
 }
 
 std::string Record::Source::place() const {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/change.h"
 #include "client/health.h"
 #include "client/instance.h"
 #include "client/registry/layout.h"
@@ -54,6 +55,8 @@ struct Record {
   enum class Holder : uint8_t { kString, kField, kMember };
 
   struct Source {
+    // It refers to `change`.
+    static Source of(const Change& change, size_t prefix_bytes);
     // The prefix and the subject.
     std::string place() const;
 

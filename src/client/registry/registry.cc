@@ -116,11 +116,7 @@ void Registry::apply_state(const Change& change, size_t prefix_bytes) {
 }
 
 void Registry::apply_value(const Change& change, size_t prefix_bytes) {
-  Record::Source source{change.item.first, prefix_bytes, change.value};
-  if (change.item.second) {
-    source.holder = change.is_member ? Record::Holder::kMember : Record::Holder::kField;
-    (change.is_member ? source.value : source.field) = *change.item.second;
-  }
+  const auto source = Record::Source::of(change, prefix_bytes);
   const std::vector<Places::iterator> replaced = replaced_by(source);
   const Record* old = replaced.size() == 1 ? replaced.front()->get() : nullptr;
   if (change.kind == Change::Kind::kSet && !change.withheld) {

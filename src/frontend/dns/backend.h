@@ -18,6 +18,8 @@ class Backend {
   virtual void accept(net::Fd socket) = 0;
   // `verbatim`: with what an editor has added in its file.
   virtual std::string password(bool verbatim) const = 0;
+  // At which clients reach this node.
+  virtual std::string own_host() const = 0;
   // Whether the node has heard from a leader recently enough to answer.
   virtual bool fresh(Monotonic now) const = 0;
   // What this cluster adds to a revision to get a serial. Known once the node serves reads.

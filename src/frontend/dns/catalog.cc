@@ -2,29 +2,26 @@
 
 #include <algorithm>
 
-#include "client/instance.h"
+#include "frontend/dns/service_records.h"
 
 namespace kvorum::dns {
 
 namespace {
 
-constexpr size_t kSourceOverheadBytes = 320;
-constexpr size_t kMemberOverheadBytes = 128;
+constexpr size_t kValueOverheadBytes = 320;
 
-size_t bytes_of(const Source& source) {
-  return kSourceOverheadBytes + source.own.key.size() + source.own.field->size() +
-         source.value.size() + (source.is_member ? kMemberOverheadBytes : 0);
+size_t stored_bytes(const std::string& key, const std::string& field, const std::string& value) {
+  return kValueOverheadBytes + key.size() + field.size() + value.size();
 }
 
-void reset_deadline(Lifetime& lifetime, Monotonic deadline) {
-  lifetime.deadline = deadline;
-  lifetime.checked_at = {};
-  lifetime.missing = false;
+size_t bytes_of(const client::Record& record) {
+  return kValueOverheadBytes + record.place.size() + record.value.size();
 }
 
-// Without the output, which may be long.
-std::string bare_state(std::string_view value) {
-  return std::string(client::name_of(client::CheckState::of({}, value).health));
+// Without the output, which DNS does not need.
+size_t state_bytes(std::string_view key) {
+  constexpr size_t kStateOverheadBytes = 112;
+  return kStateOverheadBytes + key.size();
 }
 
 // _web._tcp.example for _web._tag.example. Empty for other names.
@@ -37,63 +34,284 @@ std::string without_tag(std::string_view name) {
   return {};
 }
 
-// key = prefix service "/" id "@" node. Empty for the common node.
-std::string_view named_node_of(const Source& instance) {
-  const std::string_view key = instance.own.key;
-  const size_t mark = key.find_last_of("@/");
-  return mark != std::string_view::npos && key[mark] == '@' ? key.substr(mark + 1) : "";
+void link(Source& source, const Lifetime* lifetime) {
+  if (lifetime == nullptr) return;
+  source.lifetimes.push_back(lifetime);
+  source.expires = true;
 }
 
 }  // namespace
 
+Catalog::Catalog(const Settings& settings, client::Registry& registry, bool feeds)
+    : settings_(settings), registry_(&registry), feeds_(feeds), parser_(settings), tree_(settings) {
+  registry.observe(*this);
+}
+
+void Catalog::freeze() {
+  if (registry_ != nullptr) std::exchange(registry_, nullptr)->end_observing(*this);
+}
+
+// Changes
+
+void Catalog::prepare(const Change& change) {
+  tree_.set_revision(change.revision);
+  problem_.clear();
+  had_state_ = parser_.state_of(change.item.first) && registry_->state_at(change.item.first);
+}
+
 std::string Catalog::apply(const Change& change) {
   using enum Change::Kind;
-  tree_.set_revision(change.revision);
-  if (!groups_left_out_.empty() && groups_left_out_.contains(parser_.group_of(change.item.first))) {
+  const std::string& key = change.item.first;
+  const std::optional<Settings::Place> place = settings_.place_of(key);
+  if (!place) return {};
+  if (lacks(key)) {
     const bool replaces_all =
-        change.kind == kSet && !change.item.second && groups_left_out_.contains(change.item.first);
+        change.kind == kSet && !change.item.second && groups_left_out_.contains(key);
     may_fit_again_ |= change.revision != 0 && (change.kind == kRemove || replaces_all);
     return {};
   }
-  const std::optional<RecordParser::State> state = parser_.state_of(change.item.first);
-  if (!state) {
-    update_node(change);
-    return update(change);
-  }
-  if (state->path.leaf == client::kLastFailureLeaf || change.item.second) return {};
-  update(change);
-  if (change.kind == kSet || change.kind == kRemove) {
-    for (Source* instance : instances_of(*state)) judge_again(*instance);
-    if (const std::string_view subject = state->path.subject;
-        subject.starts_with(client::kNodesFolder)) {
-      judge_node(std::string(subject.substr(client::kNodesFolder.size())));
-    }
-  }
-  return {};
+  std::string problem = place->is_service ? apply_registry(change, key.size() - place->path.size())
+                                          : apply_stored(change);
+  if (change.kind == kSet) return problem;
+  problem = parser_.parse(change).problem;
+  if (change.withheld && !problem.empty()) leave_out(parser_.group_of(key));
+  return problem;
 }
 
-std::string Catalog::update(const Change& change) {
-  using enum Change::Kind;
-  if (change.kind == kSet) return set(change);
-  if (change.kind == kRemove) remove(change.item);
-  if (change.kind == kExpire) set_deadline(change.item, change.deadline);
-  if (change.kind == kPersist) set_deadline(change.item, Lifetime::kForever);
-  std::string problem = parser_.parse(change).problem;
-  if (change.withheld && !problem.empty()) leave_out(parser_.group_of(change.item.first));
+void Catalog::publish(Source& source, const std::vector<Record>& records) {
+  constexpr size_t kRecordWeight = 160;
+  source.ttl = kTtlMax;
+  source.weight = 0;
+  for (const Record& record : records) {
+    source.ttl = std::min(source.ttl, record.ttl.value_or(settings_.options.ttl_s));
+  }
+  for (const Record& record : records) {
+    tree_.add(record, source);
+    source.weight += static_cast<uint32_t>(kRecordWeight + record.data.size());
+  }
+}
+
+void Catalog::retract(const Source& source, const std::vector<Record>& records) {
+  for (auto at = records.rbegin(); at != records.rend(); ++at) tree_.remove(*at, source);
+}
+
+void Catalog::relink(Source& source, Source links, FunctionRef<std::vector<Record>()> records) {
+  source.lifetimes = std::move(links.lifetimes);
+  const bool is_told = links.expires != source.expires && !settings_.secondaries.empty();
+  const std::vector<Record> again = is_told ? records() : std::vector<Record>();
+  retract(source, again);
+  source.expires = links.expires;
+  if (is_told) publish(source, again);
+}
+
+// Stored records
+
+std::string Catalog::apply_stored(const Change& change) {
+  const auto& [name, field] = change.item;
+  std::string problem = change.kind == Change::Kind::kSet ? set_stored(change) : std::string();
+  const bool needs_links = lifetimes_.apply(change);
+  const bool removes = change.kind == Change::Kind::kRemove;
+  const auto key = needs_links || removes ? stored_.find(name) : stored_.end();
+  if (key == stored_.end()) return problem;
+  Fields& fields = key->second;
+  auto [next, end] = field ? fields.equal_range(*field) : std::pair(fields.begin(), fields.end());
+  while (next != end) {
+    const auto each = next++;
+    if (removes) {
+      erase_stored(key->first, fields, each);
+    } else {
+      relink(each->second.source, links_of(key->first, each->first),
+             [&] { return parser_.parse(key->first, each->second.value).records; });
+    }
+  }
+  if (fields.empty()) stored_.erase(key);
   return problem;
+}
+
+std::string Catalog::set_stored(const Change& change) {
+  auto& [key, fields] = *stored_.try_emplace(stored_.end(), change.item.first);  // a load ascends
+  // A string may overwrite a collection.
+  while (!change.item.second && !fields.empty() && !fields.rbegin()->first.empty()) {
+    erase_stored(key, fields, std::prev(fields.end()));
+  }
+  const std::string field = change.item.second.value_or("");
+  if (const auto old = fields.find(field); old != fields.end()) {
+    if (!change.value.empty() && old->second.value == change.value) return {};
+    erase_stored(key, fields, old);
+  }
+  ParsedRecords parsed = parser_.parse(change);
+  Stored& stored = fields[field];
+  if (!parsed.records.empty()) stored.value = std::string(change.value);
+  stored.source = links_of(key, field);
+  bytes_ += stored_bytes(key, field, stored.value);
+  publish(stored.source, parsed.records);
+  return std::move(parsed.problem);
+}
+
+void Catalog::erase_stored(const std::string& key, Fields& fields, Fields::iterator field) {
+  const Stored& stored = field->second;
+  bytes_ -= stored_bytes(key, field->first, stored.value);
+  retract(stored.source, parser_.parse(key, stored.value).records);
+  fields.erase(field);
+}
+
+Source Catalog::links_of(const std::string& key, const std::string& field) const {
+  Source source;
+  source.key = &key;
+  link(source, lifetimes_.find(key));
+  link(source, lifetimes_.find(key, field));
+  return source;
+}
+
+// Instances
+
+std::string Catalog::apply_registry(const Change& change, size_t prefix_bytes) {
+  const std::string& key = change.item.first;
+  if (feeds_) feed(change);
+  if (lifetimes_.apply(change)) relink_instances(change.item);
+  if (parser_.state_of(key)) {
+    if (had_state_) bytes_ -= state_bytes(key);
+    if (registry_->state_at(key) != nullptr) bytes_ += state_bytes(key);
+    return {};
+  }
+  if (change.kind != Change::Kind::kSet) return {};
+  return has_instance(change, prefix_bytes) ? std::move(problem_) : parser_.parse(change).problem;
+}
+
+void Catalog::feed(const Change& change) {
+  const std::string& key = change.item.first;
+  const std::string_view path = settings_.place_of(key)->path;
+  if (!path.starts_with(client::kHealthFolder)) return registry_->apply(change);
+  if (!parser_.state_of(key)) return;
+  Change bare = change;
+  bare.value = client::name_of(client::CheckState::of({}, change.value).health);
+  registry_->apply(bare);
+}
+
+bool Catalog::has_instance(const Change& change, size_t prefix_bytes) const {
+  const std::string place = client::Record::Source::of(change, prefix_bytes).place();
+  return std::ranges::any_of(registry_->at(place), [&change](const client::Record* record) {
+    return record->is_instance() && record->key == change.item.first &&
+           record->element() == change.item.second.value_or("");
+  });
+}
+
+void Catalog::added(const client::Record& record) {
+  if (!settings_.place_of(record.key)->is_service || lacks(record.key)) return;
+  Source& source = instances_[&record] = links_of(record);
+  bytes_ += bytes_of(record);
+  if (record.is_node()) judge_node(record.node);
+  if (!record.is_instance()) return;
+  source.health = registry_->health_of(record);
+  ParsedRecords parsed = records_of_instance(settings_, record, source.health);
+  problem_ = std::move(parsed.problem);
+  if (source.health != client::Health::kCritical) publish(source, parsed.records);
+}
+
+void Catalog::removed(const client::Record& record) {
+  const auto found = instances_.find(&record);
+  if (found == instances_.end()) return;
+  retract(found->second, records_of(record, found->second.health));
+  bytes_ -= bytes_of(record);
+  instances_.erase(found);
+  if (record.is_node()) judge_node(record.node);
+}
+
+void Catalog::state_changed(const client::Record& record, client::Health own_health_before,
+                            bool /*is_only_output*/) {
+  if (record.own_health == own_health_before) return;
+  if (record.is_node()) judge_node(record.node);
+  if (record.is_instance()) judge(record);
+}
+
+void Catalog::judge_node(std::string_view name) {
+  const client::RegistryNode* node = registry_->node(name);
+  if (node == nullptr) return;
+  for (const auto& [id, instance] : node->instances) judge(*instance);
+}
+
+void Catalog::judge(const client::Record& instance) {
+  const auto found = instances_.find(&instance);
+  const client::Health health = registry_->health_of(instance);
+  if (found == instances_.end() || found->second.health == health) return;
+  Source& source = found->second;
+  const std::vector<Record> before = records_of(instance, std::exchange(source.health, health));
+  const std::vector<Record> after = records_of(instance, health);
+  if (after == before) return;
+  retract(source, before);
+  publish(source, after);
+}
+
+std::vector<Record> Catalog::records_of(const client::Record& instance,
+                                        client::Health health) const {
+  if (!instance.is_instance() || health == client::Health::kCritical) return {};
+  return records_of_instance(settings_, instance, health).records;
+}
+
+Source Catalog::links_of(const client::Record& instance) const {
+  Source source;
+  link(source, lifetimes_.find(instance.key));
+  if (instance.holder == client::Record::Holder::kField) {
+    link(source, lifetimes_.find(instance.key, instance.element()));
+  }
+  for (const client::RecordCheck& check : instance.checks) {
+    if (check.kind != client::Check::Kind::kTtl) continue;
+    source.expires = true;
+    const std::string state = instance.key_of(check.leaf);
+    if (parser_.state_of(state)) link(source, lifetimes_.find(state));
+  }
+  return source;
+}
+
+void Catalog::relink_instances(const Item& item) {
+  const auto& [key, field] = item;
+  const std::optional<RecordParser::State> state = parser_.state_of(key);
+  std::vector<const client::Record*> records =
+      registry_->at(state ? std::string(state->prefix).append(state->path.subject)
+                          : client::subject_of(key, field.value_or("")));
+  // The elements of a collection.
+  if (!state && !field) std::ranges::copy(registry_->under(key + '/'), back_inserter(records));
+  for (const client::Record* record : records) {
+    const auto found = instances_.find(record);
+    if (found == instances_.end() || (!state && record->key != key)) continue;
+    Source& source = found->second;
+    relink(source, links_of(*record), [&] { return records_of(*record, source.health); });
+  }
+}
+
+const Source* Catalog::source_of(const client::Record& instance) const {
+  const auto found = registry_ != nullptr ? instances_.find(&instance) : instances_.end();
+  return found == instances_.end() ? nullptr : &found->second;
+}
+
+// Memory
+
+bool Catalog::lacks(std::string_view key) const {
+  return !groups_left_out_.empty() && groups_left_out_.contains(parser_.group_of(key));
 }
 
 std::optional<std::string> Catalog::leave_out_largest() {
   // This also limits how often all keys are visited.
   constexpr size_t kShareMin = 16;
   std::map<std::string, size_t> weights;
-  for (const auto& [name, key] : keys_) {
-    size_t& weight = weights[parser_.group_of(name)];
-    for (const auto& [field, source] : key.sources) weight += source.weight;
+  for (const auto& [key, fields] : stored_) {
+    size_t& weight = weights[key];
+    for (const auto& [field, stored] : fields) {
+      weight += stored_bytes(key, field, stored.value) + stored.source.weight;
+    }
   }
+  for (const auto& [record, source] : instances_) {
+    weights[parser_.group_of(record->key)] += bytes_of(*record) + source.weight;
+  }
+  for (const auto& [key, state] : registry_->states()) {
+    if (parser_.state_of(key) && !lacks(key)) weights[parser_.group_of(key)] += state_bytes(key);
+  }
+  lifetimes_.visit(
+      [&](const std::string& key, size_t bytes) { weights[parser_.group_of(key)] += bytes; });
   // Other services depend on the nodes.
-  weights.erase(
-      parser_.group_of(settings_.service_prefixes.front() + std::string(client::kNodesFolder)));
+  for (const std::string& prefix : settings_.service_prefixes) {
+    weights.erase(parser_.group_of(prefix + std::string(client::kNodesFolder)));
+  }
   const auto largest =
       std::ranges::max_element(weights, {}, [](const auto& row) { return row.second; });
   if (largest == weights.end() || largest->second < settings_.options.cache_bytes / kShareMin) {
@@ -105,20 +323,41 @@ std::optional<std::string> Catalog::leave_out_largest() {
 }
 
 void Catalog::leave_out(const std::string& group) {
-  groups_left_out_.emplace(group);
   const std::optional<Settings::Place> place = settings_.place_of(group);
-  for (std::string& name : parser_.names_of(group)) {
-    names_left_out_[std::move(name)] |= place->is_service;
+  const bool is_service = place && place->is_service;
+  for (std::string& name : parser_.names_of(group)) names_left_out_[std::move(name)] |= is_service;
+  if (is_service) {
+    leave_out_service(group, place->path);
+  } else {
+    apply_stored({Change::Kind::kRemove, 0, {group, std::nullopt}});
   }
-  const auto remove_from = [&](const std::string& start) {
-    for (auto at = keys_.lower_bound(start); at != keys_.end() && at->first.starts_with(start);) {
-      const std::string key = (at++)->first;
-      if (parser_.group_of(key) == group) remove({key, std::nullopt});
-    }
-  };
-  remove_from(group);
-  if (!place || !place->is_service) return;
-  remove_from(std::string(group).insert(group.size() - place->path.size(), client::kHealthFolder));
+  groups_left_out_.emplace(group);
+}
+
+void Catalog::leave_out_service(const std::string& group, std::string_view path) {
+  std::set<std::string> keys;
+  for (const client::Record* record : registry_->under(group)) {
+    if (parser_.group_of(record->key) != group) continue;
+    keys.emplace(record->key);
+    removed(*record);
+  }
+  const std::string folder =
+      std::string(group).insert(group.size() - path.size(), client::kHealthFolder);
+  const auto& states = registry_->states();
+  for (auto at = states.lower_bound(folder); at != states.end(); ++at) {
+    if (!at->first.starts_with(folder)) break;
+    if (!parser_.state_of(at->first) || parser_.group_of(at->first) != group) continue;
+    keys.insert(at->first);
+    bytes_ -= state_bytes(at->first);
+  }
+  lifetimes_.visit([&](const std::string& key, size_t) {
+    if (parser_.group_of(key) == group) keys.insert(key);
+  });
+  for (const std::string& key : keys) {
+    const Change removal{Change::Kind::kRemove, registry_->revision(), {key, std::nullopt}};
+    lifetimes_.apply(removal);
+    if (feeds_) registry_->apply(removal);
+  }
 }
 
 bool Catalog::is_left_out(std::string_view name) const {
@@ -131,251 +370,6 @@ bool Catalog::is_left_out(std::string_view name) const {
     name = parent_of(name);
   }
   return false;
-}
-
-std::string Catalog::set(const Change& change) {
-  const Item& item = change.item;
-  auto& [name, key] = *keys_.try_emplace(keys_.end(), item.first);  // a load ascends
-  key.lifetime.key = name;
-  // A string may overwrite a collection.
-  while (!item.second && !key.sources.empty() && !key.sources.rbegin()->first.empty()) {
-    forget(key.sources.rbegin()->second);
-    key.sources.erase(std::prev(key.sources.end()));
-  }
-  const auto [found, added] = key.sources.try_emplace(item.second.value_or(""));
-  Source& source = found->second;
-  source.own.key = name;
-  source.own.field = &found->first;
-  source.of_key = &key.lifetime;
-  if (!item.second) reset_deadline(source.own, Lifetime::kForever);
-  // The event does not say whether the write kept the deadline.
-  Lifetime& lifetime = item.second ? source.own : key.lifetime;
-  if (lifetime.expires) reset_deadline(lifetime, {});
-  if (!added && !source.value.empty() && source.value == change.value) return {};
-  if (!added) forget(source);
-  ParsedRecords parsed = parser_.parse(change, [&](const client::InstanceDetails& details) {
-    source.is_member = change.is_member;
-    if (source.is_member) members_.emplace(states_folder(source), &source);
-    if (const auto node = named_node_of(source); !node.empty())
-      on_named_nodes_.emplace(node, &source);
-    return source.health = judge(source, details);
-  });
-  std::string value = parsed.records.empty() ? std::string() : change.value;
-  if (parser_.state_of(name)) value = bare_state(change.value);
-  source.value.swap(value);
-  publish(source, parsed.records);
-  return std::move(parsed.problem);
-}
-
-void Catalog::remove(const Item& item) {
-  const auto key = keys_.find(item.first);
-  if (key == keys_.end()) return;
-  for (Source* source : sources_of(item)) forget(*source);
-  if (item.second) {
-    key->second.sources.erase(*item.second);
-  } else {
-    keys_.erase(key);
-  }
-}
-
-void Catalog::set_deadline(const Item& item, Monotonic deadline) {
-  Lifetime* lifetime = lifetime_of(item);
-  if (lifetime == nullptr) return;
-  reset_deadline(*lifetime, deadline);
-  const bool expires = deadline != Lifetime::kForever;
-  if (lifetime->expires == expires) return;
-  // Secondaries need the records again, with their new TTL.
-  const auto sources = settings_.secondaries.empty() ? std::vector<Source*>() : sources_of(item);
-  for (const Source* source : sources) retract(*source);
-  lifetime->expires = expires;
-  for (Source* source : sources) publish(*source, records_of(*source, source->health));
-}
-
-Lifetime* Catalog::lifetime_of(const Item& item) {
-  const auto key = keys_.find(item.first);
-  if (key == keys_.end()) return nullptr;
-  if (!item.second) return &key->second.lifetime;
-  const auto source = key->second.sources.find(*item.second);
-  return source == key->second.sources.end() ? nullptr : &source->second.own;
-}
-
-std::vector<Source*> Catalog::sources_of(const Item& item) {
-  auto& all = keys_.at(item.first).sources;
-  auto [next, end] =
-      item.second ? all.equal_range(*item.second) : std::pair(all.begin(), all.end());
-  std::vector<Source*> sources;
-  for (; next != end; ++next) sources.push_back(&next->second);
-  return sources;
-}
-
-void Catalog::publish(Source& source, const std::vector<Record>& records) {
-  constexpr size_t kRecordWeight = 160;
-  source.weight = bytes_of(source);
-  bytes_ += source.weight;
-  if (source.health == client::Health::kCritical) return;
-  source.ttl = kTtlMax;
-  for (const Record& record : records) {
-    source.ttl = std::min(source.ttl, record.ttl.value_or(settings_.options.ttl_s));
-  }
-  for (const Record& record : records) {
-    tree_.add(record, source);
-    source.weight += kRecordWeight + record.data.size();
-  }
-}
-
-void Catalog::retract(const Source& source) {
-  bytes_ -= bytes_of(source);
-  const std::vector<Record> records = records_of(source, source.health);
-  for (auto at = records.rbegin(); at != records.rend(); ++at) tree_.remove(*at, source);
-}
-
-void Catalog::forget(Source& source) {
-  retract(source);
-  if (source.is_member) members_.erase({states_folder(source), &source});
-  on_named_nodes_.erase({named_node_of(source), &source});
-  source.is_member = false;
-  source.heartbeats.reset();
-}
-
-std::vector<Record> Catalog::records_of(const Source& source, client::Health health) {
-  if (health == client::Health::kCritical) return {};
-  const auto as_given = [health](const client::InstanceDetails&) { return health; };
-  return parser_.parse(source.own.key, *source.own.field, source.value, as_given).records;
-}
-
-std::string Catalog::states_folder(const Source& instance) const {
-  const std::string_view key = instance.own.key;
-  const std::string_view path = settings_.place_of(key)->path;
-  const std::string& field = *instance.own.field;
-  const std::string subject = client::subject_of(
-      path, instance.is_member
-                ? client::default_instance_name(client::parse_endpoint(field).value())
-                : field);
-  return std::string(key.substr(0, key.size() - path.size())) +
-         client::HealthPath{subject, {}}.text();
-}
-
-client::Health Catalog::judge(Source& instance, const client::InstanceDetails& details) {
-  const std::string folder = states_folder(instance);
-  if (instance.heartbeats) instance.heartbeats->clear();
-  for (const client::Check& check : details.checks) {
-    if (check.kind != client::Check::Kind::kTtl) continue;
-    if (!instance.heartbeats)
-      instance.heartbeats = std::make_unique<std::vector<const Lifetime*>>();
-    if (const Source* state = state_at(folder, client::leaf_of(check))) {
-      instance.heartbeats->push_back(state->of_key);
-    }
-  }
-  const client::Health own = health_in(folder, details.checks);
-  if (!details.from_consul) return own;
-  const std::string_view named = named_node_of(instance);
-  const auto node = unhealthy_nodes_.find(named.empty() ? settings_.common_node : named);
-  return node == unhealthy_nodes_.end() ? own : std::max(own, node->second);
-}
-
-const Source* Catalog::state_at(const std::string& folder, std::string_view leaf) const {
-  const auto key = keys_.find(std::string(folder).append(leaf));
-  return key == keys_.end() || !parser_.state_of(key->first) ? nullptr
-                                                             : &key->second.sources.at("");
-}
-
-client::Health Catalog::health_in(const std::string& folder,
-                                  const std::vector<client::Check>& checks) const {
-  const auto value_at = [&](std::string_view leaf) -> std::optional<std::string_view> {
-    if (const Source* state = state_at(folder, leaf)) return state->value;
-    return std::nullopt;
-  };
-  return client::health_of(checks, value_at).health;
-}
-
-void Catalog::update_node(const Change& change) {
-  const std::string_view key = change.item.first;
-  const std::string& prefix = settings_.service_prefixes.front();
-  if (!key.starts_with(prefix) || !key.substr(prefix.size()).starts_with(client::kNodesFolder))
-    return;
-  const std::string name(key.substr(prefix.size() + client::kNodesFolder.size()));
-  if (change.kind == Change::Kind::kRemove) node_checks_.erase(name);
-  if (change.kind == Change::Kind::kSet && !change.item.second) {
-    node_checks_[name] = client::InstanceDetails::of(change.value).checks;
-  }
-  judge_node(name);
-}
-
-void Catalog::judge_node(const std::string& name) {
-  using enum client::Health;
-  const std::string subject = std::string(client::kNodesFolder) + name;
-  const std::string folder =
-      settings_.service_prefixes.front() + client::HealthPath{subject, {}}.text();
-  const auto checks = node_checks_.find(name);
-  const client::Health health =
-      checks == node_checks_.end() ? kPassing : health_in(folder, checks->second);
-  const client::Health before = std::exchange(unhealthy_nodes_[name], health);
-  if (health == kPassing) unhealthy_nodes_.erase(name);
-  if (health == before) return;
-  for (auto at = on_named_nodes_.lower_bound({name, nullptr});
-       at != on_named_nodes_.end() && at->first == name; ++at) {
-    judge_again(*at->second);
-  }
-  if (name != settings_.common_node) return;
-  for (auto& [key, content] : keys_) {
-    const std::optional<Settings::Place> place = settings_.place_of(key);
-    if (!place || !place->is_service || parser_.state_of(key)) continue;
-    for (auto& [field, source] : content.sources) {
-      if (!source.value.empty()) judge_again(source);
-    }
-  }
-}
-
-std::vector<Source*> Catalog::instances_of(const RecordParser::State& state) {
-  const std::string_view subject = state.path.subject;
-  std::vector<Source*> instances;
-  if (subject.starts_with(client::kHealthFolder)) return instances;
-  const auto consider = [&](std::string_view path, std::string_view field) {
-    const auto key = keys_.find(std::string(state.prefix).append(path));
-    if (key == keys_.end() || !settings_.place_of(key->first)->is_service) return;
-    const auto source = key->second.sources.find(std::string(field));
-    if (source == key->second.sources.end() || source->second.value.empty()) return;
-    instances.push_back(&source->second);
-  };
-  consider(subject, {});
-  // The key of a hash is the name of its service, perhaps with a slash.
-  if (const size_t slash = subject.find('/'); slash != std::string_view::npos) {
-    const std::string_view rest = subject.substr(slash + 1);
-    consider(subject.substr(0, slash), rest);
-    if (rest.starts_with('/')) consider(subject.substr(0, slash + 1), rest.substr(1));
-  }
-  const std::string folder = std::string(state.prefix) + client::HealthPath{subject, {}}.text();
-  for (auto at = members_.lower_bound({folder, nullptr});
-       at != members_.end() && at->first == folder; ++at) {
-    instances.push_back(at->second);
-  }
-  return instances;
-}
-
-void Catalog::judge_again(Source& instance) {
-  const client::Health health = judge(instance, client::InstanceDetails::of(instance.value));
-  if (health == instance.health) return;
-  const std::vector<Record> records = records_of(instance, health);
-  const bool differs = records != records_of(instance, instance.health);
-  if (differs) retract(instance);
-  instance.health = health;
-  if (differs) publish(instance, records);
-}
-
-void Catalog::request_check(const Lifetime& lifetime) {
-  checks_.emplace(lifetime.key,
-                  lifetime.field != nullptr ? std::optional(*lifetime.field) : std::nullopt);
-}
-
-void Catalog::checked(const Item& item, int64_t ttl_ms, Monotonic asked) {
-  Lifetime* lifetime = lifetime_of(item);
-  if (lifetime == nullptr || !lifetime->expires) return;
-  const bool was_missing = std::exchange(lifetime->missing, ttl_ms < -1);
-  // A transaction may just have replaced the item. A second check gives its events time to arrive.
-  if (lifetime->missing && !was_missing) return;
-  lifetime->checked_at = asked;
-  if (lifetime->missing) return;
-  lifetime->deadline = ttl_ms == -1 ? Lifetime::kForever : client::deadline_after(asked, ttl_ms);
 }
 
 }  // namespace kvorum::dns

@@ -1,32 +1,44 @@
-// Catalog: a copy of the keys under both prefixes, and the tree of their records. Only changes add
-// and remove records. Checks of deadlines merely hide them, because a renewal may still be on its
-// way to this node. When memory runs out, the largest group (records.h) is left out.
-// The states of checks are sources without records. Their changes add and remove their instance.
+// Catalog: the tree of records, for a copy of the keys under dns.record_prefix and for the
+// instances of a client::Registry, which it observes. Only changes add and remove records. Checks
+// of deadlines merely hide them, because a renewal may still be on its way to this node. When
+// memory runs out, the largest group (records.h) is left out.
 #pragma once
 
 #include <map>
 #include <set>
 #include <string>
-#include <utility>
+#include <unordered_map>
 
-#include "client/change.h"
+#include "client/registry/registry.h"
+#include "frontend/dns/lifetimes.h"
 #include "frontend/dns/name_tree.h"
 
 namespace kvorum::dns {
 
-using client::Change;
-using client::Item;
-
-class Catalog {
+class Catalog final : private client::Registry::Observer {
  public:
-  explicit Catalog(const Settings& settings)
-      : settings_(settings), parser_(settings), tree_(settings) {}
+  // The registry must be empty, or be cleared before its next change. If nobody else uses it, the
+  // catalog `feeds` it with the changes that it needs, which bounds its memory too.
+  Catalog(const Settings& settings, client::Registry& registry, bool feeds);
+  ~Catalog() override { freeze(); }
+  Catalog(const Catalog&) = delete;
+  Catalog& operator=(const Catalog&) = delete;
 
+  // Call these before and after the registry gets a change from others.
+  void prepare(const Change& change);
   // Returns why something in the value is skipped, or nothing.
   std::string apply(const Change& change);
-  bool has(const std::string& key) const { return keys_.contains(key); }
+  // It takes no further changes and does not use the registry any more, but can still answer.
+  void freeze();
+
   NameTree& tree() { return tree_; }
-  bool overflows() const { return bytes_ + tree_.bytes() > settings_.options.cache_bytes; }
+  Lifetimes& lifetimes() { return lifetimes_; }
+  // Null if the catalog does not have the instance.
+  const Source* source_of(const client::Record& instance) const;
+
+  // An estimate, which includes the registry.
+  size_t bytes() const { return bytes_ + lifetimes_.bytes() + tree_.bytes(); }
+  bool overflows() const { return bytes() > settings_.options.cache_bytes; }
   // Returns the name of the group. Nothing if none has a large share of the memory.
   std::optional<std::string> leave_out_largest();
   // Whether the records of this name are missing for that reason.
@@ -34,54 +46,52 @@ class Catalog {
   // Whether such a group has changed so that it may fit now.
   bool may_fit_again() const { return may_fit_again_; }
 
-  void request_check(const Lifetime& lifetime);
-  std::set<Item> take_checks() { return std::exchange(checks_, {}); }
-  // `ttl_ms` is the reply of PTTL.
-  void checked(const Item& item, int64_t ttl_ms, Monotonic asked);
-
  private:
-  struct Key {
-    Lifetime lifetime;
-    std::map<std::string, Source> sources;  // a string has one, with an empty name
+  struct Stored {
+    std::string value;  // empty if it has no records
+    Source source;
   };
+  using Fields = std::map<std::string, Stored>;  // a string has one, with an empty name
 
-  std::string set(const Change& change);
-  std::string update(const Change& change);
+  void added(const client::Record& record) override;
+  void removed(const client::Record& record) override;
+  void state_changed(const client::Record& record, client::Health own_health_before,
+                     bool is_only_output) override;
+
+  bool lacks(std::string_view key) const;
   void leave_out(const std::string& group);
-  void remove(const Item& item);
-  void set_deadline(const Item& item, Monotonic deadline);
-  Lifetime* lifetime_of(const Item& item);
-  std::vector<Source*> sources_of(const Item& item);
+  void leave_out_service(const std::string& group, std::string_view path);
   void publish(Source& source, const std::vector<Record>& records);
-  void retract(const Source& source);
-  // Before the source is erased, or gets another value.
-  void forget(Source& source);
-  std::vector<Record> records_of(const Source& source, client::Health health);
+  void retract(const Source& source, const std::vector<Record>& records);
+  // Secondaries need the records again if their TTL changes.
+  void relink(Source& source, Source links, FunctionRef<std::vector<Record>()> records);
 
-  // The beginning of the keys of an instance's states.
-  std::string states_folder(const Source& instance) const;
-  // Also points the instance to the states of its TTL checks.
-  client::Health judge(Source& instance, const client::InstanceDetails& details);
-  std::vector<Source*> instances_of(const RecordParser::State& state);
-  void judge_again(Source& instance);
-  const Source* state_at(const std::string& folder, std::string_view leaf) const;
-  client::Health health_in(const std::string& folder,
-                           const std::vector<client::Check>& checks) const;
-  void update_node(const Change& change);
-  void judge_node(const std::string& name);
+  std::string apply_stored(const Change& change);
+  std::string set_stored(const Change& change);
+  void erase_stored(const std::string& key, Fields& fields, Fields::iterator field);
+  Source links_of(const std::string& key, const std::string& field) const;
+
+  std::string apply_registry(const Change& change, size_t prefix_bytes);
+  void feed(const Change& change);
+  bool has_instance(const Change& change, size_t prefix_bytes) const;
+  void relink_instances(const Item& item);
+  Source links_of(const client::Record& instance) const;
+  std::vector<Record> records_of(const client::Record& instance, client::Health health) const;
+  void judge(const client::Record& instance);
+  void judge_node(std::string_view name);
 
   const Settings& settings_;
+  client::Registry* registry_;  // null once it is frozen
+  const bool feeds_;
   RecordParser parser_;
-  std::map<std::string, Key, std::less<>> keys_;
-  // By states_folder(), which does not tell the name of a member.
-  std::set<std::pair<std::string, Source*>> members_;
-  // The nodes of Consul's catalog. An instance is no healthier than its node.
-  std::map<std::string, std::vector<client::Check>> node_checks_;
-  std::map<std::string, client::Health, std::less<>> unhealthy_nodes_;
-  std::set<std::pair<std::string_view, Source*>> on_named_nodes_;
+  std::map<std::string, Fields, std::less<>> stored_;
+  // Those of other kinds than instances only count for the memory.
+  std::unordered_map<const client::Record*, Source> instances_;
+  Lifetimes lifetimes_;
   NameTree tree_;
-  std::set<Item> checks_;
   size_t bytes_ = 0;
+  std::string problem_;     // of the instance that the current change has added
+  bool had_state_ = false;  // before the current change
   std::set<std::string, std::less<>> groups_left_out_;
   std::map<std::string, bool, std::less<>> names_left_out_;  // true: also those below it
   bool may_fit_again_ = false;

@@ -19,9 +19,9 @@ size_t record_bytes_min(uint16_t type, std::string_view data) {
 
 }  // namespace
 
-Lookup::Outcome Lookup::answer(Catalog& catalog, const Query& query, Monotonic arrived,
-                               Monotonic now) {
-  catalog_ = &catalog;
+void Lookup::begin(Catalog* catalog, Monotonic arrived, Monotonic now) {
+  catalog_ = catalog;
+  hides_instances_ = false;
   arrived_ = arrived;
   now_ = now;
   uncertain_ = false;
@@ -29,7 +29,9 @@ Lookup::Outcome Lookup::answer(Catalog& catalog, const Query& query, Monotonic a
   answered_ = nullptr;
   targets_.clear();
   aliases_.clear();
-  const uint16_t code = follow(query.name(), query.type());
+}
+
+Lookup::Outcome Lookup::finish(uint16_t code) {
   const bool truncated = message_.full();
   add_addresses();
   // RFC 9471 3.1: a referral needs all its glue.
@@ -95,6 +97,7 @@ uint16_t Lookup::follow_alias(std::string_view name, std::string_view target, ui
       std::ranges::count(aliases_, target) > 0) {
     return KNOT_RCODE_NOERROR;
   }
+  if (follow_elsewhere && follow_elsewhere(target)) return KNOT_RCODE_NOERROR;
   return follow(target, type);
 }
 
@@ -215,10 +218,9 @@ std::optional<uint32_t> Lookup::ttl_of(const Sources& sources, uint32_t longest)
 }
 
 std::optional<uint32_t> Lookup::ttl_of(const Source& source, uint32_t longest) {
-  if (!source.expires()) return longest;
-  auto ttl = std::min(ttl_of(*source.of_key, longest), ttl_of(source.own, longest));
-  if (!source.heartbeats) return ttl;
-  for (const Lifetime* state : *source.heartbeats) ttl = std::min(ttl, ttl_of(*state, longest));
+  if (hides_instances_ && source.is_instance()) return std::nullopt;
+  std::optional<uint32_t> ttl = longest;
+  for (const Lifetime* lifetime : source.lifetimes) ttl = std::min(ttl, ttl_of(*lifetime, longest));
   return ttl;
 }
 
@@ -226,11 +228,11 @@ std::optional<uint32_t> Lookup::ttl_of(const Lifetime& lifetime, uint32_t longes
   if (lifetime.deadline > now_) {
     const auto left = std::chrono::floor<std::chrono::seconds>(lifetime.deadline - now_).count();
     if (left >= longest) return longest;
-    if (now_ - lifetime.checked_at > kCheckAgeMax) catalog_->request_check(lifetime);
+    if (now_ - lifetime.checked_at > kCheckAgeMax) catalog_->lifetimes().request_check(lifetime);
     return static_cast<uint32_t>(left);
   }
   if (lifetime.checked_at < arrived_) {
-    catalog_->request_check(lifetime);
+    catalog_->lifetimes().request_check(lifetime);
     uncertain_ = true;
   }
   return lifetime.missing ? std::nullopt : std::optional(0U);

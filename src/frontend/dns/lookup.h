@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,9 +24,23 @@ class Lookup {
 
   Lookup(const Settings& settings, Message& message) : settings_(settings), message_(message) {}
 
-  Outcome answer(Catalog& catalog, const Query& query, Monotonic arrived, Monotonic now);
+  // Without a catalog, only finish() may follow.
+  void begin(Catalog* catalog, Monotonic arrived, Monotonic now);
+  // Adds the records of a name, and returns the code.
+  uint16_t follow(std::string_view name, uint16_t type);
+  // The same after a CNAME has been added. `target` must stay valid until finish().
+  uint16_t follow_alias(std::string_view name, std::string_view target, uint16_t type);
+  Outcome finish(uint16_t code);
+  bool refers() const { return refers_; }
+  // May request a check, and make the outcome uncertain.
+  bool is_alive(const Source& source) { return ttl_of(source, 0).has_value(); }
+  // For the rest of this answer.
+  void hide_instances() { hides_instances_ = true; }
   // Call this if the answer is sent.
   void rotate();
+
+  // If set, it may add the records of a CNAME's target instead, and returns whether it has.
+  std::function<bool(std::string_view target)> follow_elsewhere;
 
  private:
   static constexpr size_t kAliasesMax = 8;
@@ -38,9 +53,7 @@ class Lookup {
   };
 
   Place locate(std::string_view name) const;
-  uint16_t follow(std::string_view name, uint16_t type);
-  // These two follow a CNAME or DNAME that has just been added.
-  uint16_t follow_alias(std::string_view name, std::string_view target, uint16_t type);
+  // Follows a DNAME that has just been added.
   uint16_t redirect(std::string_view name, const NameNode& owner, uint16_t type);
   bool add_reverse(std::string_view name, uint16_t type);
   bool add_alias(std::string_view name, const NameNode& node, uint16_t asked);
@@ -59,6 +72,7 @@ class Lookup {
   Monotonic arrived_{0};
   Monotonic now_{0};
   bool uncertain_ = false;
+  bool hides_instances_ = false;
   bool refers_ = false;  // the answer is a referral
   const RecordSet* answered_ = nullptr;
   std::vector<std::string_view> live_;  // the data of the last set

@@ -99,6 +99,10 @@ void Message::begin_reply(const Query& query, size_t bytes_max,
     knot_pkt_reserve(packet_.get(), static_cast<uint16_t>(KNOT_EDNS_MIN_SIZE + options->size()));
 }
 
+void Message::begin_again(const Query& query) {
+  begin_reply(query, packet_->max_size, options_);
+}
+
 void Message::begin_soa_query(std::string_view zone, uint16_t id) {
   knot_pkt_clear(packet_.get());
   options_.reset();
@@ -161,6 +165,10 @@ void Message::set_recursion_available() {
 
 size_t Message::size() const {
   return packet_->size;
+}
+
+size_t Message::answers() const {
+  return knot_wire_get_ancount(packet_->wire);
 }
 
 size_t Message::room() const {

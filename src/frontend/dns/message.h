@@ -56,6 +56,8 @@ class Message {
 
   // With `options`, the message will end with an OPT record that contains them.
   void begin_reply(const Query& query, size_t bytes_max, std::optional<std::string_view> options);
+  // Drops the records and flags of the reply.
+  void begin_again(const Query& query);
   void begin_soa_query(std::string_view zone, uint16_t id);
   void begin_notify(std::string_view zone, uint16_t id);
   void begin_authority();
@@ -66,6 +68,7 @@ class Message {
   void append(const Sections& sections);
   bool full() const { return full_; }
   size_t size() const;
+  size_t answers() const;
   size_t room() const;
   // The same without the room for the OPT record.
   size_t free_bytes() const;

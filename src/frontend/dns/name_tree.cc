@@ -9,9 +9,14 @@ namespace kvorum::dns {
 namespace {
 
 constexpr size_t kNameOverheadBytes = 320;
-constexpr size_t kRecordOverheadBytes = 80;
+constexpr size_t kRecordOverheadBytes = 64;
 constexpr size_t kJournalBytesMax = 4 << 20;
 constexpr size_t kSoaNumbersBytes = 20;
+
+// Those of lower ranks share their data with another record.
+size_t bytes_of(const Record& record) {
+  return kRecordOverheadBytes + (record.rank == Rank::kOwn ? record.data.size() : 0);
+}
 
 size_t bytes_of(const JournalEntry& entry) {
   return sizeof entry + entry.record.owner.size() + entry.record.data.size();
@@ -33,7 +38,7 @@ bool concerns_parent(const NameNode& apex, const NameNode& node, uint16_t type) 
   }
   const RecordSet* servers = apex.find(KNOT_RRTYPE_NS);
   return (type == KNOT_RRTYPE_A || type == KNOT_RRTYPE_AAAA) && servers != nullptr &&
-         servers->members.contains(std::string(node.name));
+         servers->members.contains(node.name);
 }
 
 // Served or not.
@@ -167,7 +172,9 @@ void NameTree::add(const Record& record, const Source& source) {
     return reverse_.add(record.owner, source, nodes_.at(record.data).name);
   NameNode& node = create(record.owner);
   RecordSet& set = create_set(node, record);
-  const auto [member, added] = set.members.try_emplace(record.data);
+  RecordBytes& data = last_data_[record.type == KNOT_RRTYPE_SRV ? 1 : 0];
+  if (std::string_view(data) != record.data) data = RecordBytes(record.data);
+  const auto [member, added] = set.members.try_emplace(data);
   if (member->second.contains(&source)) return;
   if (set.members.size() == 1) set.first = member;
   const uint32_t ttl_before = set.transferred_ttl();
@@ -175,7 +182,7 @@ void NameTree::add(const Record& record, const Source& source) {
   member->second.insert(&source);
   set.expiring += all_expire(member->second) ? 1U : 0U;
   set.ttls.insert(source.ttl);
-  bytes_ += kRecordOverheadBytes + record.data.size();
+  bytes_ += bytes_of(record);
   if (node.find(record.type) != &set) return;
   const uint32_t ttl = set.transferred_ttl();
   if (ttl != ttl_before && (!added || set.members.size() > 1)) {
@@ -187,7 +194,7 @@ void NameTree::add(const Record& record, const Source& source) {
 
 bool NameTree::all_expire(const Sources& sources) const {
   return !settings_.secondaries.empty() && !sources.empty() &&
-         !sources.any_of([](const Source* source) { return !source->expires(); });
+         !sources.any_of([](const Source* source) { return !source->expires; });
 }
 
 // The record is already gone if its source lists it twice.
@@ -198,14 +205,14 @@ void NameTree::remove(const Record& record, const Source& source) {
   NameNode& node = found->second;
   RecordSet* const set = set_of_rank(node, record.type, record.rank);
   if (set == nullptr) return;
-  const auto member = set->members.find(record.data);
+  const auto member = set->members.find(std::string_view(record.data));
   if (member == set->members.end() || !member->second.contains(&source)) return;
   const uint32_t ttl_before = set->transferred_ttl();
   set->expiring -= all_expire(member->second) ? 1U : 0U;
   member->second.erase(&source);
   set->expiring += all_expire(member->second) ? 1U : 0U;
   set->ttls.erase(source.ttl);
-  bytes_ -= kRecordOverheadBytes + record.data.size();
+  bytes_ -= bytes_of(record);
   const bool gone = member->second.empty();
   const bool served = node.find(record.type) == set;
   if (served && set->transferred_ttl() != ttl_before && (!gone || set->members.size() > 1)) {
@@ -261,7 +268,8 @@ const NameNode& NameTree::closest(std::string_view name) const {
 
 std::string NameTree::soa(const NameNode& apex, uint32_t serial) const {
   const RecordSet* own = apex.find(KNOT_RRTYPE_SOA);
-  std::string data = own != nullptr ? own->members.begin()->first : settings_.default_soa;
+  std::string data =
+      own != nullptr ? std::string(own->members.begin()->first) : settings_.default_soa;
   knot_wire_write_u32(reinterpret_cast<uint8_t*>(&data[data.size() - kSoaNumbersBytes]), serial);
   return data;
 }
@@ -274,7 +282,7 @@ uint32_t NameTree::soa_ttl(const NameNode& apex) const {
 uint32_t NameTree::stored_serial(const NameNode& apex) {
   const RecordSet* own = apex.find(KNOT_RRTYPE_SOA);
   if (own == nullptr) return 0;
-  const std::string& data = own->members.begin()->first;
+  const std::string_view data = own->members.begin()->first;
   return knot_wire_read_u32(octets_of(data) + data.size() - kSoaNumbersBytes);
 }
 

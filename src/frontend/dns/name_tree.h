@@ -3,6 +3,7 @@
 // time.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <memory>
@@ -106,6 +107,8 @@ class NameTree {
   const Settings& settings_;
   Nodes nodes_;
   ReverseIndex reverse_;
+  // An instance adds the same address, and the same SRV record, to several names.
+  std::array<RecordBytes, 2> last_data_;
   size_t bytes_ = 0;
   uint64_t revision_ = 0;
   uint64_t changed_ = 0;

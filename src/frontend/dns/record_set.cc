@@ -5,6 +5,39 @@
 
 namespace kvorum::dns {
 
+RecordBytes::RecordBytes(std::string_view data) : size_(static_cast<uint16_t>(data.size())) {
+  char* start = bytes_.data();
+  if (size_ > bytes_.size()) {
+    char* pointer = new char[sizeof(Count) + size_]();
+    std::memcpy(bytes_.data(), &pointer, sizeof pointer);
+    add_copies(1);
+    start = pointer + sizeof(Count);
+  }
+  data.copy(start, size_);
+}
+
+RecordBytes::RecordBytes(const RecordBytes& other) : bytes_(other.bytes_), size_(other.size_) {
+  if (size_ > bytes_.size()) add_copies(1);
+}
+
+RecordBytes& RecordBytes::operator=(RecordBytes other) noexcept {
+  std::swap(bytes_, other.bytes_);
+  std::swap(size_, other.size_);
+  return *this;
+}
+
+RecordBytes::~RecordBytes() {
+  if (size_ > bytes_.size() && add_copies(-1) == 0) delete[] shared();
+}
+
+RecordBytes::Count RecordBytes::add_copies(int count) const {
+  Count copies = 0;
+  std::memcpy(&copies, shared(), sizeof copies);
+  copies += static_cast<Count>(count);
+  std::memcpy(shared(), &copies, sizeof copies);
+  return copies;
+}
+
 bool Sources::contains(const Source* source) const {
   return source == first_ || (others_ && others_->contains(source));
 }

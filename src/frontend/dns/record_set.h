@@ -3,6 +3,8 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <cstring>
 #include <map>
 #include <memory>
 #include <set>
@@ -12,6 +14,38 @@
 #include "frontend/dns/zone_scanner.h"
 
 namespace kvorum::dns {
+
+// The data of a record, in 16 bytes. Copies share longer data. One thread.
+class RecordBytes {
+ public:
+  struct Less : std::less<std::string_view> {
+    using is_transparent = void;
+  };
+
+  RecordBytes() = default;
+  explicit RecordBytes(std::string_view data);
+  RecordBytes(const RecordBytes& other);
+  RecordBytes& operator=(RecordBytes other) noexcept;
+  ~RecordBytes();
+
+  operator std::string_view() const {  // NOLINT(google-explicit-constructor)
+    return {size_ <= bytes_.size() ? bytes_.data() : shared() + sizeof(Count), size_};
+  }
+
+ private:
+  using Count = uint32_t;
+
+  // The number of copies, followed by the data.
+  char* shared() const {
+    char* pointer = nullptr;
+    std::memcpy(&pointer, bytes_.data(), sizeof pointer);
+    return pointer;
+  }
+  Count add_copies(int count) const;
+
+  std::array<char, 14> bytes_{};  // the data, or a pointer
+  uint16_t size_ = 0;
+};
 
 // The same data may come from several sources, such as two instances on one host.
 class Sources {
@@ -46,7 +80,7 @@ class Ttls {
 };
 
 struct RecordSet {
-  using Members = std::map<std::string, Sources>;
+  using Members = std::map<RecordBytes, Sources, RecordBytes::Less>;
 
   Members::const_iterator after(Members::const_iterator member) const {
     return ++member == members.end() ? members.begin() : member;

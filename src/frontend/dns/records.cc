@@ -17,21 +17,19 @@ std::string_view origin_of(const Settings& settings, std::string_view owner, uin
   return {};
 }
 
-ParsedRecords RecordParser::parse(std::string_view key, std::string_view field,
-                                  std::string_view value, const JudgeHealth& judge) {
-  const std::optional<Settings::Place> place = settings_.place_of(key);
-  if (!place) return {};
-  if (!place->is_service) return parse_lines(place->path, value);
-  return parse_instance(settings_, place->path, field, value, judge);
+ParsedRecords RecordParser::parse(std::string_view key, std::string_view value) {
+  return parse_lines(key.substr(settings_.options.record_prefix.size()), value);
 }
 
-ParsedRecords RecordParser::parse(const client::Change& change, const JudgeHealth& judge) {
-  const auto& [key, field] = change.item;
-  if (change.kind == client::Change::Kind::kSet && !change.withheld) {
-    return parse(key, field.value_or(""), change.value, judge);
-  }
+ParsedRecords RecordParser::parse(const client::Change& change) {
+  const std::string& key = change.item.first;
   const std::optional<Settings::Place> place = settings_.place_of(key);
-  if (!place || (place->is_service && client::is_index(place->path))) return {};
+  if (!place) return {};
+  if (change.kind == client::Change::Kind::kSet && !change.withheld) {
+    if (!place->is_service) return parse_lines(place->path, change.value);
+    return parse_instance(settings_, change, key.size() - place->path.size());
+  }
+  if (place->is_service && client::is_index(place->path)) return {};
   if (change.withheld) return {{}, "is too large"};
   if (change.kind != client::Change::Kind::kOther) return {};
   return {{}, "is not a string, a hash or a set"};

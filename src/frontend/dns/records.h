@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,19 +15,15 @@
 
 namespace kvorum::dns {
 
-// Called once for a valid instance. The result chooses the weight of its records.
-using JudgeHealth = std::function<client::Health(const client::InstanceDetails& details)>;
-
 // One thread.
 class RecordParser {
  public:
   explicit RecordParser(const Settings& settings) : settings_(settings) {}
 
-  // `field` is the field of a hash or the member of a set, and empty for a string.
-  ParsedRecords parse(std::string_view key, std::string_view field, std::string_view value,
-                      const JudgeHealth& judge = {});
-  // The same for a change that sets a value, or tells of one that is not available.
-  ParsedRecords parse(const client::Change& change, const JudgeHealth& judge = {});
+  // The value of a key under dns.record_prefix, or of one of its elements.
+  ParsedRecords parse(std::string_view key, std::string_view value);
+  // For a change of any key that sets a value, or tells of one that is not available.
+  ParsedRecords parse(const client::Change& change);
 
   struct State {
     std::string_view prefix;

@@ -25,7 +25,7 @@ std::string signature_problem(uint16_t error, std::string_view option) {
 
 }  // namespace
 
-bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now, std::string& out) {
+bool Responder::respond(const Request& request, const View& view, Monotonic now, std::string& out) {
   using Cookie = Guard::Cookie;
   using Verdict = Guard::Verdict;
   if (!is_request(request.bytes)) return true;
@@ -43,7 +43,8 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
   const Verdict verdict = exempt || request.deferrals > 0 ? Verdict::kAnswer : admit(request, now);
   if (verdict == Verdict::kDrop) return true;
 
-  begin(request);
+  // A forged address must not get more than in the other domains.
+  begin(request, exempt && parsed && lookup_.is_consuls(query_.name()));
   uint16_t code = KNOT_RCODE_NOERROR;
   if (!parsed || cookie == Cookie::kMalformed) {
     // RFC 8906 3.1.4: the format of an unknown opcode is unknown too.
@@ -62,13 +63,15 @@ bool Responder::respond(const Request& request, Catalog* catalog, Monotonic now,
     const std::optional<uint16_t> outcome = update(request);
     if (!outcome) return false;
     code = *outcome;
-  } else if (catalog == nullptr) {
-    code = KNOT_RCODE_SERVFAIL;
+  } else if (view.is_changing) {
+    return false;
   } else if (query_.is_transfer() || (query_.type() == KNOT_RRTYPE_SOA && step_for(request))) {
-    code = transfer(request, catalog->tree(), out);
+    code = view.catalog != nullptr ? transfer(request, view.catalog->tree(), out)
+                                   : uint16_t{KNOT_RCODE_SERVFAIL};
   } else {
-    const Lookup::Outcome outcome = lookup_.answer(*catalog, query_, request.arrived, now);
-    if (outcome.uncertain && request.deferrals < kDeferralsMax) return false;
+    const Lookup::Outcome outcome = lookup_.answer(view, query_, request.tcp, request.arrived, now);
+    if (outcome.uncertain && view.waits_for_checks && request.deferrals < kDeferralsMax)
+      return false;
     if (outcome.truncated && !request.tcp) message_.set_truncated();
     lookup_.rotate();
     code = outcome.code;
@@ -124,10 +127,12 @@ void Responder::note_refusal(const Request& request, uint16_t signature_error) {
   }
 }
 
-void Responder::begin(const Request& request) {
+void Responder::begin(const Request& request, bool may_be_large) {
   // Enough for the longest question and a cookie, whatever the length of the key's name.
   constexpr size_t kReplyBytesMin = 340;
-  const size_t udp_bytes = edns_ ? query_.udp_bytes_max() : size_t{KNOT_WIRE_MIN_PKTSIZE};
+  const size_t udp_bytes = !edns_         ? size_t{KNOT_WIRE_MIN_PKTSIZE}
+                           : may_be_large ? query_.offered_udp_bytes()
+                                          : query_.udp_bytes_max();
   const size_t bytes = (request.tcp ? kMessageBytesMax : udp_bytes) - signer_.reply_bytes();
   message_.begin_reply(query_, std::max(bytes, kReplyBytesMin),
                        edns_ ? std::optional<std::string_view>(options_) : std::nullopt);

@@ -13,11 +13,12 @@ constexpr size_t kDeferredMax = 4096;
 
 }  // namespace
 
-Service::Service(net::EventLoop& loop, Backend& backend, Settings settings)
+Service::Service(net::EventLoop& loop, Backend& backend, Settings settings,
+                 client::LiveRegistry* shared)
     : backend_(backend),
       settings_(std::move(settings)),
       loop_(loop),
-      live_(loop_, settings_, backend, [this] { retry_deferred(); }),
+      live_(loop_, settings_, backend, shared, [this] { retry_deferred(); }),
       updater_(loop_, settings_, backend, live_),
       steps_(settings_, backend),
       responder_(settings_, &steps_),
@@ -54,8 +55,8 @@ Status Service::listen(const net::Address& address) {
   return ok();
 }
 
-Catalog* Service::usable_catalog(Monotonic now) {
-  return settings_.options.serve_stale || backend_.fresh(now) ? live_.catalog() : nullptr;
+View Service::usable_view(Monotonic now) {
+  return settings_.options.serve_stale || backend_.fresh(now) ? live_.view() : View();
 }
 
 void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch) {
@@ -70,7 +71,7 @@ void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram
 void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
                      const Request& request, Monotonic now) {
   reply_.clear();
-  if (responder_.respond(request, usable_catalog(now), now, reply_)) {
+  if (responder_.respond(request, usable_view(now), now, reply_)) {
     if (!reply_.empty()) socket.reply(path, reply_);
   } else if (std::optional<Update> update = responder_.take_update()) {
     const auto done = [this, &socket, path, now,
@@ -91,7 +92,7 @@ void Service::answer(net::DatagramSocket& socket, const net::ReturnPath& path,
 
 TcpClients::Progress Service::answer_tcp(Request request, uint64_t client, std::string& out) {
   const Monotonic now = clock_.monotonic();
-  const bool answered = responder_.respond(request, usable_catalog(now), now, out);
+  const bool answered = responder_.respond(request, usable_view(now), now, out);
   live_.start_checks();
   if (answered) return TcpClients::Progress::kAnswered;
   std::optional<Update> update = responder_.take_update();
@@ -114,6 +115,7 @@ bool Service::submit(Update update, const net::SocketAddress& peer,
 
 void Service::retry_deferred() {
   const Monotonic now = clock_.monotonic();
+  if (usable_view(now).is_changing) return;
   for (const auto& [socket, path, bytes, arrived, deferrals] : std::exchange(deferred_, {})) {
     answer(*socket, path, {bytes, path.peer, false, arrived, deferrals}, now);
   }
@@ -150,6 +152,8 @@ void Service::report_drops() {
 
 void Service::tick() {
   report_drops();
+  if (settings_.consul_datacenter) responder_.set_own_host(backend_.own_host());
+  live_.wake();
   updater_.wake();
   tcp_.close_idle();
   if (const std::string refusal = responder_.take_refusal();
@@ -157,14 +161,14 @@ void Service::tick() {
     backend_.warn(refusal);
     next_refusal_warning_ = loop_.now() + kRefusalWarningPeriod;
   }
-  Catalog* catalog = usable_catalog(loop_.now());
-  if (catalog == nullptr) return;
+  const View view = usable_view(loop_.now());
+  if (view.catalog == nullptr || view.is_changing) return;
   const auto send = [this](const net::SocketAddress& peer, std::string_view bytes) {
     for (net::DatagramSocket& socket : sockets_) {
       if (socket.send_to(peer, bytes)) return;
     }
   };
-  notifier_.send_due(catalog->tree(), loop_.now(), send);
+  notifier_.send_due(view.catalog->tree(), loop_.now(), send);
 }
 
 }  // namespace kvorum::dns

@@ -19,7 +19,8 @@ namespace kvorum::dns {
 
 class Service {
  public:
-  Service(net::EventLoop& loop, Backend& backend, Settings settings);
+  // `shared`: see LiveCatalog.
+  Service(net::EventLoop& loop, Backend& backend, Settings settings, client::LiveRegistry* shared);
   ~Service();
 
   // Opens UDP and TCP.
@@ -39,7 +40,7 @@ class Service {
     unsigned deferrals;
   };
 
-  Catalog* usable_catalog(Monotonic now);
+  View usable_view(Monotonic now);
   void receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch);
   void answer(net::DatagramSocket& socket, const net::ReturnPath& path, const Request& request,
               Monotonic now);

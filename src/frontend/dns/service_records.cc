@@ -29,19 +29,22 @@ Record pointer_record(const Settings& settings, const Record& address, const std
   return {owner, KNOT_RRTYPE_PTR, target, {}, in_zone ? Rank::kSpare : Rank::kReverse};
 }
 
-Record port_record(const client::InstanceDetails& details, client::Health health, uint16_t port,
+Record port_record(const client::Record& instance, client::Health health,
                    const std::string& target) {
   const bool warns = health == client::Health::kWarning;
-  const uint16_t weight = warns ? details.warning_weight.value_or(details.weight) : details.weight;
-  return {
-      {}, KNOT_RRTYPE_SRV, wire_u16(details.priority) + wire_u16(weight) + wire_u16(port) + target};
+  const uint16_t weight = warns ? instance.warning_weight : instance.weight;
+  return {{},
+          KNOT_RRTYPE_SRV,
+          wire_u16(instance.priority) + wire_u16(weight) + wire_u16(instance.port) + target};
 }
 
 // An address comes before the records that depend on it.
 Result<std::vector<Record>> records_of(const Settings& settings, const client::InstanceName& name,
-                                       const Endpoint& endpoint,
-                                       const client::InstanceDetails& details,
-                                       const JudgeHealth& judge) {
+                                       const client::Record& record, client::Health health) {
+  const Endpoint endpoint{record.address_kind, std::string(record.address), record.port};
+  // Consul's clients expect that nothing is cached.
+  const std::optional<uint32_t> ttl =
+      record.is_registered && settings.is_in_consuls_domain ? 0 : record.dns_ttl_s;
   const std::string& domain = settings.options.domain;
   const Result<ServiceNames> names = ServiceNames::of(name.service, domain);
   if (!names) return tl::unexpected(names.error());
@@ -58,25 +61,24 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   if (plain.empty() && literal.empty()) return fail("has a name that is too long for DNS");
 
   std::vector<Record> records;
-  const auto add = [&](const std::string& owner, const Record& record, Rank rank) {
-    if (owner.empty() || (record.type == KNOT_RRTYPE_SRV && endpoint.port == 0)) return;
-    records.push_back({owner, record.type, record.data, details.ttl_s, rank});
+  const auto add = [&](const std::string& owner, const Record& like, Rank rank) {
+    if (owner.empty() || (like.type == KNOT_RRTYPE_SRV && endpoint.port == 0)) return;
+    records.push_back({owner, like.type, like.data, ttl, rank});
   };
   const Record address = address_record(endpoint);
   if (address.data.empty()) return fail("has a host name that DNS cannot carry");
   const bool is_host = address.type == kHostAlias;
   const std::string& target = is_host ? address.data : plain.empty() ? literal : plain;
-  const client::Health health = judge ? judge(details) : client::Health::kPassing;
-  const Record port = port_record(details, health, endpoint.port, target);
-  if (!is_host || settings.instances != InstanceRule::kPlain) {
+  const Record port = port_record(record, health, target);
+  if (!is_host || settings.layout.rule != InstanceRule::kPlain) {
     add(names->addresses, address, Rank::kOwn);
     add(plain, address, Rank::kOwn);
     if (!is_plain) add(literal, address, Rank::kOwn);
   }
   add(names->ports, port, Rank::kOwn);
-  if (settings.instances != InstanceRule::kPlain)
+  if (settings.layout.rule != InstanceRule::kPlain)
     add(names->addresses, port, Rank::kBesideAddresses);
-  for (const std::string& tag : details.tags) {
+  for (const std::string_view tag : record.tags) {
     // Programs also keep settings in tags, such as traefik.enable=true.
     if (!client::is_plain_name(tag)) continue;
     const std::string tagged = below(tag);
@@ -85,7 +87,7 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
     add(wire_name(fmt::format("_{}._{}.{}", name.service, tag, domain)), port, Rank::kSpare);
   }
   if (!is_host) {
-    records.emplace_back(pointer_record(settings, address, target)).ttl = details.ttl_s;
+    records.emplace_back(pointer_record(settings, address, target)).ttl = ttl;
   }
   return records;
 }
@@ -104,23 +106,35 @@ Result<ServiceNames> ServiceNames::of(std::string_view service, std::string_view
   return names;
 }
 
-ParsedRecords parse_instance(const Settings& settings, std::string_view path,
-                             std::string_view field, std::string_view value,
-                             const JudgeHealth& judge) {
-  if (path.starts_with(client::kHealthFolder)) return {};
-  const Result<Endpoint> endpoint = client::parse_endpoint(value);
+ParsedRecords records_of_instance(const Settings& settings, const client::Record& instance,
+                                  client::Health health) {
+  auto records =
+      client::InstanceName::of(instance.key.substr(instance.prefix_bytes), instance.element())
+          .and_then([&](const auto& name) { return records_of(settings, name, instance, health); });
+  if (!records) return {{}, records.error().message};
+  return {std::move(*records)};
+}
+
+ParsedRecords parse_instance(const Settings& settings, const client::Change& change,
+                             size_t prefix_bytes) {
+  const std::string_view path = std::string_view(change.item.first).substr(prefix_bytes);
+  if (path.starts_with(client::kHealthFolder) || path.starts_with(client::kNodesFolder)) return {};
+  const auto source = client::Record::Source::of(change, prefix_bytes);
+  const auto record = client::Record::parse(settings.layout, source);
+  if (record != nullptr && record->is_instance()) {
+    return records_of_instance(settings, *record, client::Health::kPassing);
+  }
+  const Result<Endpoint> endpoint = client::parse_endpoint(source.value);
   const bool has_address =
       endpoint && (endpoint->port != 0 || endpoint->kind != Endpoint::Kind::kName);
   if (!has_address && client::is_index(path)) return {};
-  auto records = client::InstanceName::of(path, field).and_then([&](const auto& name) {
+  const std::string field = change.item.second.value_or("");
+  const Status why = client::InstanceName::of(path, field).and_then([&](const auto&) {
     return endpoint.and_then([&](const Endpoint& where) {
-      return client::check_instance(settings.instances, path, field, value, where).and_then([&] {
-        return records_of(settings, name, where, client::InstanceDetails::of(value), judge);
-      });
+      return client::check_instance(settings.layout.rule, path, field, source.value, where);
     });
   });
-  if (!records) return {{}, records.error().message};
-  return {std::move(*records)};
+  return {{}, why ? "is not an instance" : why.error().message};
 }
 
 }  // namespace kvorum::dns

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/registry/record.h"
 #include "frontend/dns/records.h"
 
 namespace kvorum::dns {
@@ -16,9 +17,11 @@ struct ServiceNames {
   std::string ports;
 };
 
-// `path` is the key without its prefix.
-ParsedRecords parse_instance(const Settings& settings, std::string_view path,
-                             std::string_view field, std::string_view value,
-                             const JudgeHealth& judge);
+// Also those of a critical instance. `health` chooses their weight.
+ParsedRecords records_of_instance(const Settings& settings, const client::Record& instance,
+                                  client::Health health);
+// The same for a change that sets a value. If the model has no instance for it, this tells why.
+ParsedRecords parse_instance(const Settings& settings, const client::Change& change,
+                             size_t prefix_bytes);
 
 }  // namespace kvorum::dns

@@ -7,6 +7,7 @@
 #include "base/secret_spellings.h"
 #include "client/event.h"
 #include "client/instance.h"
+#include "frontend/dns/consul_domain.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
 #include "frontend/dns/tsig.h"
@@ -88,10 +89,15 @@ Result<Settings> Settings::from(const Config& config) {
   settings.options.cache_bytes = dns_bytes_of(config);
   settings.service_prefixes =
       client::registry_prefixes(config.services.prefix, config.services.instances);
-  settings.common_node = config.consul.node_name;
-  settings.instances = config.services.instances;
+  settings.layout = {config.services.prefix, config.services.instances, config.consul.node_name,
+                     config.server.port};
   settings.domain = wire_name(config.dns.domain);
   if (settings.domain.empty()) return fail("dns.domain must be a domain name");
+  if (config.consul.port != 0) {
+    settings.consul_datacenter = config.consul.datacenter;
+    settings.is_in_consuls_domain =
+        is_at_or_below(settings.domain, wire_name(ConsulDnsOptions().domain));
+  }
   settings.nameserver = wire_name(config.dns.nameserver);
   if (settings.nameserver.empty()) return fail("dns.nameserver must be a domain name");
   settings.default_soa = settings.nameserver + wire_name("nobody.invalid");

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/registry/layout.h"
 #include "config/config.h"
 #include "net/address.h"
 #include "net/ip_network.h"
@@ -47,8 +48,9 @@ struct Settings {
 
   Config::Dns options;
   std::vector<std::string> service_prefixes;  // the configured one first
-  InstanceRule instances = InstanceRule::kAuto;
-  std::string common_node;  // of the instances whose keys name no node
+  client::RegistryLayout layout;
+  std::optional<std::string> consul_datacenter;  // if the Consul port is on
+  bool is_in_consuls_domain = false;             // dns.domain, and that port is on
   std::string domain;
   std::string nameserver;
   std::string default_soa;

@@ -9,6 +9,7 @@
 #include "node/ports/registry_thread.h"
 #include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
+#include "server/topology/topology.h"
 
 namespace kvorum::server {
 
@@ -24,10 +25,15 @@ DnsPort::~DnsPort() {
 
 Status DnsPort::listen(RegistryThread& thread) {
   node_.state.dns_loading.store(true);
-  Result<dns::Settings> settings = dns::Settings::from(*node_.settings.snapshot());
+  const std::shared_ptr<const Config> config = node_.settings.snapshot();
+  Result<dns::Settings> settings = dns::Settings::from(*config);
   if (!settings) return tl::unexpected(settings.error());
-  service_ = std::make_unique<dns::Service>(thread.loop(), static_cast<Backend&>(*this),
-                                            std::move(*settings));
+  // Without the Consul port, dns.cache_bytes must bound the registry too, so DNS has its own.
+  const bool shares = config->consul.port != 0 && options_.user == config->services.user &&
+                      whole_secret(options_.password) == whole_secret(config->services.password);
+  service_ =
+      std::make_unique<dns::Service>(thread.loop(), static_cast<Backend&>(*this),
+                                     std::move(*settings), shares ? &thread.registry() : nullptr);
   thread.memory().add("DNS", service_->connections());
   const auto opened = listen_on(options_.bind, options_.port, [this](const net::Address& address) {
     return service_->listen(address);
@@ -58,6 +64,15 @@ std::string DnsPort::password(bool verbatim) const {
   if (options_.password.empty() && options_.user == "default") return config->server.requirepass;
   if (!verbatim) return std::string(whole_secret(options_.password));
   return verbatim_secret(*config, "dns.password", options_.password);
+}
+
+std::string DnsPort::own_host() const {
+  if (const std::shared_ptr<const Topology> topology = node_.topology()) {
+    for (const Topology::Member& member : topology->members) {
+      if (member.id == topology->self) return member.client.host;
+    }
+  }
+  return "127.0.0.1";
 }
 
 bool DnsPort::fresh(Monotonic now) const {

@@ -36,6 +36,7 @@ class DnsPort final : private dns::Backend {
  private:
   void accept(net::Fd socket) override;
   std::string password(bool verbatim) const override;
+  std::string own_host() const override;
   bool fresh(Monotonic now) const override;
   uint32_t serial_offset() const override;
   std::optional<uint64_t> revision_after(Monotonic time) const override;

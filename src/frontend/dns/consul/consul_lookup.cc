@@ -46,6 +46,8 @@ ConsulLookup::Found ConsulLookup::find(const Scope& scope, const Query& query,
   scope_ = &scope;
   domain_ = scope.domains.of(name);
   names_tag_ = is_cut_ = false;
+  service_.clear();
+  open_alias_.clear();
   const Step step{name, query.type()};
   if (domain_.empty()) {
     domain_ = scope.domains.main;
@@ -94,6 +96,7 @@ ConsulLookup::Found ConsulLookup::resolve(const Step& step) {
     return Found::kOtherDatacenter;
   }
   if (name.kind == kNode) return find_node(step, name.subject);
+  if (step.depth == 0) service_ = name.subject;
   return step.type == KNOT_RRTYPE_SRV ? find_ports(step, name) : find_addresses(step, name);
 }
 
@@ -137,7 +140,7 @@ ConsulLookup::Found ConsulLookup::find_node(const Step& step, std::string_view n
   if (step.depth > 0) return Found::kRecords;
   if (asks_for(step.type, KNOT_RRTYPE_TXT)) {
     add_meta(step, *node, node_ttl());
-  } else if (wants_address && sections_.count(Sections::kAnswer) > 0) {
+  } else if (wants_address && sections_.count(Sections::kAnswer) > 0 && open_alias_.empty()) {
     add_meta({step.name, step.type, Sections::kAdditional}, *node, node_ttl());
   }
   return Found::kRecords;
@@ -247,7 +250,10 @@ bool ConsulLookup::add_address(const Step& step, uint32_t ttl, std::string_view 
 void ConsulLookup::add_alias(const Step& step, uint32_t ttl, const std::string& target) {
   const std::string next = client::ascii_lower(target);
   if (target.empty() || next == step.name || !add(step, KNOT_RRTYPE_CNAME, ttl, target)) return;
-  if (step.type != KNOT_RRTYPE_CNAME) resolve({next, step.type, step.section, step.depth + 1});
+  if (step.type == KNOT_RRTYPE_CNAME) return;
+  const Found found = resolve({next, step.type, step.section, step.depth + 1});
+  const bool is_unknown = found == Found::kNotOurs || (found == Found::kNoName && !names_tag_);
+  if (is_unknown && step.section == Sections::kAnswer) open_alias_ = next;
 }
 
 void ConsulLookup::add_meta(const Step& step, const Node& node, uint32_t ttl) {

@@ -32,6 +32,10 @@ class ConsulLookup {
   Found find(const Scope& scope, const Query& query, std::string_view name, const Message& message);
   // After find(): whether an instance has the tag in the name, even one that is not served.
   bool names_tag() const { return names_tag_; }
+  // After find(): the service that the name asks for, if any.
+  const std::string& service() const { return service_; }
+  // After find(): the target of the last CNAME, if Consul does not have that name.
+  const std::string& open_alias() const { return open_alias_; }
   // Adds them to the message, and returns its code.
   uint16_t write(Message& message) const;
 
@@ -80,6 +84,8 @@ class ConsulLookup {
   const Scope* scope_ = nullptr;
   std::string_view domain_;
   Found found_ = Found::kNotOurs;
+  std::string service_;
+  std::string open_alias_;
   bool names_tag_ = false;
   bool is_cut_ = false;  // answers were left out
   bool truncates_ = false;

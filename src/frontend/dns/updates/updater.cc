@@ -38,6 +38,7 @@ size_t weight_of_update(const Update& update) {
   return bytes;
 }
 
+// An empty key stands for the instances.
 std::set<std::string_view> keys_served_at(const NameTree& tree, std::string_view name) {
   std::set<std::string_view> keys;
   const NameNode* node = tree.find(name);
@@ -45,7 +46,7 @@ std::set<std::string_view> keys_served_at(const NameTree& tree, std::string_view
   for (const auto& [type, set] : node->sets) {
     for (const auto& [data, sources] : set.members) {
       sources.any_of([&keys](const Source* source) {
-        keys.insert(source->own.key);
+        keys.insert(source->is_instance() ? std::string_view() : *source->key);
         return false;
       });
     }
@@ -67,8 +68,7 @@ std::optional<Refusal> check_update_zone(const Settings& settings, const NameTre
   }
   for (const std::string& name : update.names) {
     if (!is_at_or_below(name, settings.domain)) continue;
-    for (const std::string_view key : keys_served_at(tree, name)) {
-      if (!settings.place_of(key)->is_service) continue;
+    if (keys_served_at(tree, name).contains("")) {
       return Refusal{KNOT_RCODE_REFUSED, name_text(name) + " belongs to the service registry"};
     }
   }
@@ -170,7 +170,7 @@ void Updater::read(Job& job, const NameTree& tree) {
     for (const KeySearch& wanted : KeySearch::of_name(prefix, name)) search(job, wanted);
     // Only the catalog knows keys that escape other characters of the name than we do.
     for (const std::string_view key : keys_served_at(tree, name)) {
-      if (!settings_.place_of(key)->is_service) {
+      if (!key.empty()) {
         search(job, {std::string(key.substr(0, key.rfind('/') + 1))});
       }
     }

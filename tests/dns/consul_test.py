@@ -1,0 +1,242 @@
+#!/usr/bin/env python3
+"""Consul's domain at the DNS port, and the registry that this port shares with the Consul port."""
+
+import contextlib
+import pathlib
+import socket
+import sys
+import unittest
+
+from haproxy_test import HAPROXY, addresses_in_use
+from lookups import DOMAIN, HOST, WAIT_SECONDS, Resolver, dns, free_port, harness
+from lookups import program, serving, texts, wait
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
+from agents import Agent  # noqa: E402
+
+HAPROXY_CONFIGURATION = """global
+  maxconn 100
+  nbthread 1
+  stats socket {folder}/haproxy.socket
+defaults
+  timeout connect 60s
+  timeout client 60s
+  timeout server 60s
+resolvers consul
+  nameserver one {host}:{port}
+  {size}
+  timeout resolve 100ms
+  hold valid 100ms
+backend web
+  server-template web 130 _web._tcp.service.consul resolvers consul init-addr none
+listen unused
+  bind {folder}/unused.socket
+"""
+OWN_COPY = "DNS keeps its own copy"
+
+
+class BothPorts(unittest.TestCase):
+    def start(self, *flags, domain=DOMAIN):
+        port, self.resolver = harness.free_port(), Resolver(free_port())
+        flags = *self.resolver.flags(), "--consul.port", str(port), "--dns.domain", domain, *flags
+        self.server = self.enterContext(harness.running("kvorum", *flags))
+        self.client = self.enterContext(harness.Client(self.server.port, timeout=WAIT_SECONDS))
+        self.agent = Agent(port, self.server).wait_ready("/v1/catalog/services")
+
+    def register(self, node, address, checks=(), meta=None, **service):
+        body = {"Node": node, "Address": address, "NodeMeta": meta, "Checks": list(checks)}
+        reply = self.agent.put("/v1/catalog/register", {**body, "Service": service or None})
+        self.assertEqual(reply.status, 200, reply.body)
+
+    def expect(self, name, wanted, kind="A"):
+        self.resolver.wait(name, kind, wanted)
+
+    def add_web(self, count):
+        self.client.pipeline(
+            [("SET", f"services/web/{n}", f"127.0.1.{n + 1}:80") for n in range(count)]
+        )
+        wait(lambda: len(self.resolver.outcome("web.service.consul")) == count, "the instances")
+
+    def mirrors(self):
+        clients = self.client.call("CLIENT", "LIST").decode()
+        return [name for name in ("dns", "registry") if f" name={name} " in clients]
+
+
+class Names(BothPorts):
+    def test_without_the_consul_port_the_domain_is_refused(self):
+        with serving() as (_, client, resolver):
+            client.call("SET", "services/web/a", "192.0.2.1:80")
+            resolver.wait(f"web.{DOMAIN}", "A", ["192.0.2.1"])
+            self.assertEqual(resolver.outcome("web.service.consul"), "REFUSED")
+
+    def test_both_domains_follow_one_registry(self):
+        self.start()
+        self.register("N1", "192.0.2.1", meta={"k": "v"}, Service="web", Port=80, Tags=["V1"])
+        for name in ("web.service", "v1.WEB.service.dc1", "n1.node", "c0000201.addr.dc1"):
+            self.expect(name + ".consul", ["192.0.2.1"])
+        self.expect("_web._v1.service.consul", ["1 1 80 N1.node.dc1.consul."], "SRV")
+        self.expect("n1.node.consul", ['"k=v"'], "TXT")
+        self.expect("web.service.dc2.consul", "SERVFAIL")
+        self.expect("web.service.consul", [], "AAAA")
+        self.assertTrue(self.resolver.outcome("consul.service.consul"))
+        self.assertEqual(self.resolver.ask("web.service.consul").answer[0].ttl, 0)
+        self.assertEqual(self.resolver.ask(f"web.{DOMAIN}").answer[0].ttl, 30)
+        reverse = "1.2.0.192.in-addr.arpa"
+        self.assertTrue(self.resolver.outcome(reverse, "PTR")[0].endswith(f".web.{DOMAIN}."))
+        self.assertEqual(self.mirrors(), ["registry"])
+        self.register("N1", "192.0.2.1", [{"Name": "disk", "Status": "critical"}])
+        self.expect("web.service.consul", "NXDOMAIN")
+        self.expect(f"web.{DOMAIN}", "NXDOMAIN")
+        self.expect(reverse, ["N1.node.dc1.consul."], "PTR")
+        self.assertEqual(self.agent.put("/v1/catalog/deregister", {"Node": "N1"}).status, 200)
+        self.expect("n1.node.consul", "NXDOMAIN")
+        self.expect(reverse, "REFUSED", "PTR")
+
+    def test_a_tag_wins_over_an_id_also_while_it_is_critical(self):
+        self.start(domain="service.consul")
+        self.client.call("SET", "services/db/primary", "192.0.2.1:5432")
+        self.client.call("SET", "dns.db.example/CNAME", "primary.db.service.consul")
+        self.expect("primary.db.service.consul", ["192.0.2.1"])
+        tagged = {"Service": "db", "Tags": ["primary"]}
+        self.register("n2", "192.0.2.2", **tagged)
+        self.expect("primary.db.service.consul", ["192.0.2.2"])
+        self.expect("db.example", ["192.0.2.2", "primary.db.service.consul."])
+        self.register("n2", "192.0.2.2", [{"Name": "disk", "Status": "critical"}], **tagged)
+        self.expect("primary.db.service.consul", "NXDOMAIN")
+        self.expect("db.example", ["primary.db.service.consul."])
+
+    def test_names_that_consul_lacks_stay(self):
+        for domain in ("consul", "service.consul", "service.dc1.consul"):
+            with self.subTest(domain):
+                self.start("--dns.secondaries", f"{HOST}:{harness.free_port()}", domain=domain)
+                self.check_other_names(domain)
+
+    def check_other_names(self, domain):
+        self.client.call("SET", "services/web/a", "192.0.2.1:80")
+        self.client.call("SET", "services/db/a", "pg.example:5432")
+        self.client.call("SET", "dns.pg.example/A", "192.0.2.5")
+        self.client.call("SET", f"dns.web.{domain}/TXT", "stored")
+        self.expect(f"web.{domain}", ['"stored"'], "TXT")
+        for name in (f"web.{domain}", f"a.web.{domain}", "web.service.consul"):
+            self.expect(name, ["192.0.2.1"])
+        self.expect(f"a.web.{domain}", [], "AAAA")
+        self.client.call("SET", f"dns.long.{domain}/TXT", "x" * 600)
+        wait(lambda: self.resolver.ask(f"long.{domain}", "TXT").flags & dns.flags.TC, "truncation")
+        self.expect("db.service.consul", ["192.0.2.5", "pg.example."])
+        zone = dns.zone.from_xfr(dns.query.xfr(HOST, domain, port=self.resolver.port))
+        self.assertEqual(texts(zone["a.web"]), ["192.0.2.1"])
+        self.assertEqual(self.resolver.serial(domain), zone.get_soa().serial)
+        self.client.call("PEXPIRE", "services/web/a", 100)
+        wait(lambda: not self.client.call("EXISTS", "services/web/a"), "the expiry")
+        self.assertIn(self.resolver.outcome("web.service.consul"), ("NXDOMAIN", []))
+
+
+class Sizes(BothPorts):
+    def test_haproxy_finds_the_instances(self):
+        harness.require_program(HAPROXY)
+        self.start()
+        self.add_web(120)
+        folder = self.server.folder
+        for size, count in (("accepted_payload_size 8192", 120), ("", 3)):
+            file = folder / "haproxy.cfg"
+            file.write_text(
+                HAPROXY_CONFIGURATION.format(
+                    folder=folder, host=HOST, port=self.resolver.port, size=size
+                )
+            )
+
+            def has_found(count=count):
+                with contextlib.suppress(OSError, ValueError):
+                    used = addresses_in_use(folder)
+                    return sum(each.startswith("127.0.1.") for each in used) >= count
+
+            with program(folder / "haproxy.log", HAPROXY, "-db", "-f", file):
+                wait(has_found, f"HAProxy uses {count} instances")
+
+    def test_only_trusted_clients_get_large_datagrams(self):
+        self.start("--dns.trusted-networks", "127.0.0.0/24")
+        self.add_web(120)
+        query = dns.message.make_query("web.service.consul", "SRV", payload=65535)
+        self.assertEqual(len(self.resolver.send(query).answer), 120)
+        with socket.socket(type=socket.SOCK_DGRAM) as udp:
+            udp.settimeout(WAIT_SECONDS)
+            udp.bind(("127.0.9.1", 0))
+            udp.sendto(query.to_wire(), (HOST, self.resolver.port))
+            self.assertIn(len(udp.recv(65535)), range(4000, 4097))
+        plain = self.resolver.ask("web.service.consul")
+        self.assertEqual((len(plain.answer), plain.flags & dns.flags.TC), (3, 0))
+
+
+class Sharing(BothPorts):
+    def test_a_long_transaction_appears_at_once(self):
+        self.start()
+        self.client.call("SET", "services/web/a", "192.0.2.1:80")
+        self.expect("web.service.consul", ["192.0.2.1"])
+        filler = [each for n in range(20_000) for each in (f"services/x/{n}", "192.0.2.9:80")]
+        self.client.pipeline(
+            [
+                ("MULTI",),
+                ("DEL", "services/web/a"),
+                ("MSET", *filler),
+                ("SET", "services/web/z", "192.0.2.2:80"),
+                ("EXEC",),
+            ]
+        )
+        seen = []
+        while seen[-1:] != [["192.0.2.2"]]:
+            for name in ("web.service.consul", f"web.{DOMAIN}"):
+                seen.append(self.resolver.outcome(name))
+                self.assertIn(seen[-1], (["192.0.2.1"], ["192.0.2.2"]))
+
+    def test_another_user_has_its_own_registry(self):
+        self.start("--dns.user", "dns", "--dns.password", "secret")
+        rules = "on", ">secret", "+@all", "&*", "~dns.*", "~services/", "~services/web/*"
+        self.client.call("ACL", "SETUSER", "dns", *rules)
+        self.client.call("MSET", "services/web/a", "192.0.2.1:80", "services/db/a", "192.0.2.2:80")
+        self.expect("web.service.consul", ["192.0.2.1"])
+        self.expect("db.service.consul", "NXDOMAIN")
+
+    def test_a_set_is_served_under_the_plain_rule(self):
+        self.start("--services.instances", "plain")
+        self.client.call("SADD", "services/web", "192.0.2.1:80")
+        self.expect(f"web.{DOMAIN}", ["192.0.2.1"])
+
+    def check_consul_port(self):
+        self.agent.wait_ready("/v1/catalog/services")
+        self.register("n1", "192.0.2.1", Service="db")
+        self.expect("db.service.consul", ["192.0.2.1"])
+        self.assertNotIn("the Consul port answers 500", self.server.log())
+
+    def test_an_overflow_spares_the_consul_port(self):
+        self.start("--dns.cache-bytes", "1mb")
+        big = [f"services/big/{n}" for n in range(2000)]
+        self.client.pipeline([("SET", key, "192.0.2.9:80") for key in big])
+        self.expect(f"big.{DOMAIN}", "SERVFAIL")
+        self.expect("big.service.consul", ["192.0.2.9"])
+        self.assertEqual(self.mirrors(), ["registry"])
+        self.client.call("DEL", *big[1:])
+        self.expect(f"big.{DOMAIN}", ["192.0.2.9"])
+        self.assertIn(OWN_COPY, self.server.log())
+        self.client.pipeline([("SET", f"dns.{n}.example/A", "192.0.2.9") for n in range(3000)])
+        self.expect(f"big.{DOMAIN}", "SERVFAIL")
+        self.check_consul_port()
+
+    def test_a_permission_that_only_dns_lacks_spares_the_consul_port(self):
+        for denial in (["resetkeys", "~services/*", "~consul/*"], ["-pttl"]):
+            with self.subTest(denial):
+                self.start()
+                self.client.call("SET", "services/web/a", "192.0.2.1:80", "EX", 1000)
+                self.expect(f"web.{DOMAIN}", ["192.0.2.1"])
+                self.client.call("ACL", "SETUSER", "default", *denial)
+                self.client.call("SET", "services/web/a", "192.0.2.2:80", "KEEPTTL")
+                wait(lambda: self.is_failing() and OWN_COPY in self.server.log(), "DNS fails")
+                self.check_consul_port()
+                self.client.call("ACL", "SETUSER", "default", "allkeys", "+@all")
+                self.expect(f"web.{DOMAIN}", ["192.0.2.2"])
+
+    def is_failing(self):
+        return self.resolver.outcome(f"web.{DOMAIN}") == "SERVFAIL"
+
+
+if __name__ == "__main__":
+    unittest.main()
