@@ -9,7 +9,7 @@ import unittest
 
 from haproxy_test import HAPROXY, addresses_in_use
 from lookups import DOMAIN, HOST, WAIT_SECONDS, Resolver, dns, free_port, harness
-from lookups import program, serving, texts, wait
+from lookups import program, serving, serving_cluster, texts, wait
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
 from agents import Agent  # noqa: E402
@@ -195,6 +195,25 @@ class Sharing(BothPorts):
         self.client.call("MSET", "services/web/a", "192.0.2.1:80", "services/db/a", "192.0.2.2:80")
         self.expect("web.service.consul", ["192.0.2.1"])
         self.expect("db.service.consul", "NXDOMAIN")
+
+    def test_a_read_that_waits_for_a_leader_holds_up_no_query(self):
+        port = harness.free_port()
+        flags = ["--consul.port", str(port), "--dns.serve-stale", "yes"]
+        with serving_cluster([flags, [], []]) as (cluster, (resolver, *_)):
+            first, *others = cluster.nodes
+            with first.client() as client:
+                client.call("SET", "services/web/a", "192.0.2.1:80", "EX", 1000)
+                client.call("SET", "services/web/a", "192.0.2.2:80", "KEEPTTL")
+                client.call("SET", "services/db/a", "192.0.2.3:80")
+            resolver.wait("db.service.consul", "A", ["192.0.2.3"])
+            for node in others:
+                node.pause()
+            with socket.create_connection((HOST, port)) as http:
+                http.sendall(b"GET /v1/catalog/services?consistent HTTP/1.0\r\n\r\n")
+                query = dns.message.make_query("web.service.consul", "A")
+                self.assertEqual(texts(resolver.send(query, timeout=3).answer), ["192.0.2.2"])
+            for node in others:
+                node.resume()
 
     def test_a_set_is_served_under_the_plain_rule(self):
         self.start("--services.instances", "plain")
