@@ -105,6 +105,16 @@ class Names(BothPorts):
         self.expect("primary.db.service.consul", "NXDOMAIN")
         self.expect("db.example", ["primary.db.service.consul."])
 
+    def test_the_instance_of_an_agent_is_named_by_its_id(self):
+        self.start()
+        for number in (1, 2):
+            value = '{"host":"192.0.2.%d","port":80,"consul":{"agent":true}}' % number
+            self.client.call("SET", f"services/web/a@n{number}", value)
+        self.expect(f"a.web.{DOMAIN}", ["192.0.2.1", "192.0.2.2"])
+        ports = self.resolver.outcome(f"web.{DOMAIN}", "SRV")
+        hosts = sorted(self.resolver.outcome(port.split()[-1]) for port in ports)
+        self.assertEqual(hosts, [["192.0.2.1"], ["192.0.2.2"]])
+
     def test_names_that_consul_lacks_stay(self):
         for domain in ("consul", "service.consul", "service.dc1.consul"):
             with self.subTest(domain):

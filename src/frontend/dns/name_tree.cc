@@ -8,7 +8,7 @@ namespace kvorum::dns {
 
 namespace {
 
-constexpr size_t kNameOverheadBytes = 320;
+constexpr size_t kNameOverheadBytes = 280;
 constexpr size_t kRecordOverheadBytes = 64;
 constexpr size_t kJournalBytesMax = 4 << 20;
 constexpr size_t kSoaNumbersBytes = 20;

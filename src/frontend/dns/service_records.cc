@@ -73,7 +73,9 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   if (!is_host || settings.layout.rule != InstanceRule::kPlain) {
     add(names->addresses, address, Rank::kOwn);
     add(plain, address, Rank::kOwn);
-    if (!is_plain) add(literal, address, Rank::kOwn);
+    // The key of an agent's instance also names its node, but its clients know only its id.
+    const bool has_id = record.is_of_agent && client::is_plain_name(record.id);
+    if (!is_plain) add(has_id ? below(record.id) : literal, address, Rank::kOwn);
   }
   add(names->ports, port, Rank::kOwn);
   if (settings.layout.rule != InstanceRule::kPlain)
