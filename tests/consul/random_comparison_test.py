@@ -17,27 +17,28 @@ from random_requests import KEYS, Request, Requests
 
 STEPS = 150
 WATCHED = f"""agent/services agent/checks catalog/services catalog/nodes catalog/service/web
-    catalog/node/{NODE_NAME} catalog/node/n1 health/service/web health/service/web?passing
+    catalog/node/{NODE_NAME} catalog/node/n1 catalog/node/n.2 catalog/node/3 health/service/web
+    health/service/web?passing health/state/any health/state/critical
     health/service/db health/service/consul health/checks/web health/node/{NODE_NAME} health/node/n1
-    health/state/any health/state/critical session/list session/info/SESSION-1 kv/?recurse kv/a
-    """.split()
+    session/list session/info/SESSION-1 kv/?recurse kv/a""".split()
 # Clients act on these parts of a refusal.
 WORDS = """does not have associated TTL|Unknown check|Unknown service|unknown service ID|not found
     |No path to datacenter|invalid session|Missing check|Missing node|critical state|not allowed"""
 WORDS = re.compile(re.sub(r"\n *", "", WORDS))
 
 Outcome = collections.namedtuple("Outcome", "status content index", defaults=[None])
-# An index of `path` has risen on only one server, whose result was `before` and is now `after`.
-Rise = collections.namedtuple("Rise", "path request in_consul before after")
+# The index of `path` has risen on only one server. `result` is kvorum's. `is_repeat`: the request
+# has changed no instance.
+Rise = collections.namedtuple("Rise", "path request in_consul result is_repeat")
 
-
-# For the path of a request, followed by Consul's status and reply.
+# For the path and body of a request, followed by Consul's status and reply.
 LENIENT = "|".join(
     [
         r"\(599, |\(400, .*(invalid duration '|unknown field|TTL must be > 0)",
         r"\(500, .*(Invalid match operator|Must provide Node)|\(400, .*Cannot specify .cached",
-        r"^/v1/(kv\b|health/service//).* \(301, |^/v1/agent/service/.*Invalid (index|wait)",
-        r"^/v1/agent/health/service/name/WEB|tag=[& ]",
+        r"'/v1/(kv\b|health/service//).* \(301, |/v1/agent/service/.*Invalid (index|wait)",
+        r"/v1/agent/health/service/name/WEB|tag=[&']",
+        r'(?i:checks": \["[cd]"\]).*Missing check .serfHealth',
     ]
 )
 
@@ -53,11 +54,11 @@ def registers(rise, *words):
 Difference = collections.namedtuple(
     "Difference", "reason skips allows hides rises", defaults=[lambda *_: ()] * 4
 )
-# Requests avoids two more: see its IDS and CHECKS.
+# The comments of random_requests.py name what it does not draw.
 DIFFERENCES = [
     Difference(
         "kvorum serves some requests that Consul refuses, redirects or finds nothing for.",
-        skips=lambda request, theirs: re.search(LENIENT, f"{request.path} {theirs[:2]}"),
+        skips=lambda request, theirs: re.search(LENIENT, f"{request[1:]} {theirs[:2]}"),
     ),
     Difference(
         "A malformed request gets 400 instead of 500, after which clients would retry it.",
@@ -85,22 +86,23 @@ DIFFERENCES = [
         hides=lambda _, value: value.get("Notes", "").startswith("Maintenance mode") and ["Notes"],
     ),
     Difference(
-        "An empty list of a session's checks or a node's services is null on only one server.",
-        hides=lambda _, value: [
-            name for name in ("NodeChecks", "ServiceChecks", "Services") if not value.get(name)
-        ],
+        "An empty list of ServiceChecks or Services is null on only one server, and kvorum lists a "
+        "session's Checks among its NodeChecks.",
+        hides=lambda _, value: ["Checks", "NodeChecks"] * ("LockDelay" in value)
+        + [name for name in ("ServiceChecks", "Services") if not value.get(name)],
     ),
     Difference(
         "A missing entry, node or service has the index of other data, which differ.",
-        rises=lambda rise: not rise.after
+        rises=lambda rise: not rise.result
         and rise.path.startswith(("kv/", "health/service/", "catalog/service/", "catalog/node/")),
     ),
     Difference(
-        "Some writes raise indexes of Consul whose data stay the same: a check that is registered "
-        "again, and the removal of a node's check.",
+        "Some writes raise indexes of Consul whose data stay the same: a repeated check, a list "
+        "that changes from null to empty, and the removal of a node's check.",
         rises=lambda rise: rise.in_consul
         and (
             registers(rise, "health/", "catalog/service/")
+            or rise.is_repeat and registers(rise, "catalog/")
             or re.search("(check|catalog)/deregister|agent/maintenance", rise.request.path)
             and rise.path.startswith(("catalog/services", "catalog/node/"))
         ),
@@ -142,6 +144,9 @@ def first_difference(ours, theirs, place=""):
         pairs = [(n, ours.get(n, "nothing"), theirs.get(n, "nothing")) for n in {**ours, **theirs}]
     elif isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
         pairs = zip(range(len(ours)), ours, theirs)
+    elif isinstance(ours, list) and isinstance(theirs, list):
+        only = [[each for each in a if each not in b] for a, b in ((ours, theirs), (theirs, ours))]
+        return f"{place}: only kvorum has {only[0]}, only Consul {only[1]}"
     else:
         return None if ours == theirs else f"{place}: kvorum has {ours!r}, Consul {theirs!r}"
     return next(filter(None, (first_difference(a, b, f"{place}/{n}") for n, a, b in pairs)), None)
@@ -202,6 +207,11 @@ def reply_difference(path, ours, theirs):
     return first_difference(comparable(path, ours.content), comparable(path, theirs.content))
 
 
+def instances_in(results):
+    nodes = [results[path].content for path in WATCHED if path.startswith("catalog/node/")]
+    return [node["Services"] for node in nodes if node and node["Services"]]
+
+
 class Pair:
     def __init__(self, ours, theirs):
         self.ours, self.theirs = Server(ours), Server(theirs)
@@ -244,7 +254,8 @@ class Pair:
         whole = path.removesuffix("?passing")
         if rises == in_consul or (rises and before[whole].content != ours[whole].content):
             return None
-        rise = Rise(path, request, in_consul, before[whole].content, ours[whole].content)
+        is_repeat = instances_in(before) == instances_in(ours)
+        rise = Rise(path, request, in_consul, ours[whole].content, is_repeat)
         if any(each.rises(rise) for each in DIFFERENCES):
             return None
         return f"only {'kvorum' if rises else 'Consul'}'s index rises"

@@ -81,6 +81,8 @@ class Requests:
         if self.earlier and self.random.random() < 0.1:
             return self.one(*self.earlier[-5:])
         request = self.one(*kinds)()
+        if request.path.endswith("session/create"):
+            self.earlier.clear()
         if request.method != "GET":
             self.earlier.append(request)
         return request
@@ -109,10 +111,12 @@ class Requests:
             **more,
         )
 
-    def ttl_check(self, **more):
+    def ttl_check(self, status=MISSING, **more):
+        if status is MISSING:
+            status = self.rarely(self.one(MISSING, *STATES), "", None, "unknown")
         return self.fields(
             TTL=self.rarely(self.one("10m", "1h0m0s"), 600 * 10**9, 6e11, "+.5h", "10", "0s"),
-            Status=self.rarely(self.one(MISSING, *STATES), "", None, "unknown"),
+            Status=status,
             Notes=self.optional("", "é"),
             HTTP=self.rarely(MISSING, "", None),
             Interval=self.rarely(MISSING, "", None, "0s", 0),
@@ -138,6 +142,9 @@ class Requests:
     def agent_check(self):
         check = self.one(*CHECKS)
         body = self.ttl_check(
+            # Consul can publish this status for a moment in place of the check's present one, and
+            # then ends its sessions.
+            self.one("passing", "warning") if self.sessions else MISSING,
             ID=self.optional("", check),
             Name=self.rarely(check, "", MISSING),
             ServiceID=CHECKS[check] or self.optional(""),
@@ -163,10 +170,11 @@ class Requests:
         )
 
     def catalog_check(self, node):
+        """Never serfHealth: Consul removes a node that has it but is no member."""
         definition = {"Interval": self.one("10s", "1m", 5 * 10**9), "Timeout": "0s", "Header": None}
         return self.fields(
             Node=self.optional("", node),
-            CheckID=self.optional("", "c", "d", "serfHealth"),
+            CheckID=self.optional("", "c", "d"),
             Name=self.rarely(self.one("c", "d"), "e"),
             Status=self.optional("", *STATES),
             Output=self.optional("", "o"),

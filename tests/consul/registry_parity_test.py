@@ -39,7 +39,7 @@ class AsInConsul(unittest.TestCase):
     def test_nulls_and_empty_objects(self):
         check = {"TTL": "+.5h"}
         register(self.agent, "web", "a", Tags=["x", None], Meta={"k": None}, Check=check)
-        register(self.agent, "web", "b", Meta={})
+        register(self.agent, "web", "b", Meta={}, Check={"TTL": "0s", "Name": ""})
         a, b = (entry["Service"] for entry in self.get("health/service/web"))
         self.assertEqual((a["Tags"], a["Meta"], b["Meta"]), (["x", ""], {"k": ""}, {}))
         body = {**NODE, "NodeMeta": {"k": None}, "TaggedAddresses": {}}
@@ -62,6 +62,9 @@ class AsInConsul(unittest.TestCase):
             check = {"Name": "c", "Definition": {"Interval": given}, "Notes": shown}
             put(self.agent, "/v1/catalog/register", {**NODE, "Check": check})
             self.assertEqual(self.get("health/node/rack-1")[0]["Definition"], {"Interval": shown})
+        twice = {"Check": {"Name": "c", "Output": "wins"}, "Checks": [{"Name": "c"}]}
+        put(self.agent, "/v1/catalog/register", {**NODE, **twice})
+        self.assertEqual(self.get("health/node/rack-1")[0]["Output"], "wins")
         for reason in ("first", "second"):
             put(self.agent, f"/v1/agent/maintenance?enable=true&reason={reason}")
         self.assertEqual(self.get("agent/checks")["_node_maintenance"]["Notes"], "first")
@@ -136,6 +139,17 @@ class OnlyInKvorum(unittest.TestCase):
             self.assertEqual([redis.call("TTL", key) > 100 for key in keys], [True, False])
             put(agent, "/v1/agent/check/register", {"Name": "d", "ServiceID": "a", **PASSING})
             self.assertGreater(redis.call("TTL", keys[1]), 100)
+
+    def test_a_session_with_checks_of_its_own_also_ends_with_its_agent(self):
+        checks = [{"id": name, "external": True} for name in ("serfHealth", "c")]
+        node = {"consul": {"address": "127.0.0.2", "agent": True}, "checks": checks}
+        with one_node() as agent, agent.server.client() as redis:
+            redis.call("SET", "services/_nodes/n", json.dumps(node))
+            for name, lists in (("one", ["Checks"]), ("both", ["Checks", "NodeChecks"])):
+                body = {"Name": name, "Node": "n", **dict.fromkeys(lists, ["c"])}
+                put(agent, "/v1/session/create", body)
+            redis.call("SET", "services/_health/_nodes/n/serfHealth", "critical")
+            eventually(lambda: [s["Name"] for s in agent.get("/v1/session/list").json], ["both"])
 
     def test_a_user_who_may_not_renew_can_register_again(self):
         with one_node() as agent, agent.server.client() as redis:

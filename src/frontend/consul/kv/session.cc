@@ -53,6 +53,8 @@ Result<Session> Session::parse(std::string_view json) {
   const auto is_absent = [&](const char* name) {
     return fields.find(name) == nullptr && !fields.is_null(name);
   };
+  session.implies_agent_check =
+      is_absent("NodeChecks") != is_absent("Checks") && !session.node_checks.empty();
   if (is_absent("NodeChecks") && is_absent("Checks")) {
     session.node_checks.emplace_back(client::kAgentCheck);
   }

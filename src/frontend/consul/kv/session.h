@@ -41,6 +41,8 @@ struct Session {
   std::chrono::nanoseconds lock_delay = std::chrono::seconds(15);
   std::vector<std::string> node_checks;
   std::vector<std::string> service_checks;
+  // The request has filled one of Checks and NodeChecks. Consul keeps the default of the other.
+  bool implies_agent_check = false;
   std::string agent;                    // without `node`: that of its creator, which has its checks
   std::map<std::string, Owner> owners;  // by the id of the check
 };

@@ -81,6 +81,11 @@ void bind_session(Session& session, const client::Registry& registry, const Mach
   session.agent = names_common ? common : machine.node();
   if (names_own || names_common)
     session.node = machine.has_agent && !names_common ? machine.node() : "";
+  const client::RegistryNode* home = registry.node(session.node);
+  if (session.implies_agent_check && home != nullptr && home->has_agent() &&
+      std::ranges::count(session.node_checks, client::kAgentCheck) == 0) {
+    session.node_checks.emplace_back(client::kAgentCheck);
+  }
   session.owners.clear();
   for (const std::string& id : checks_of(session)) {
     std::vector<const Record*> owners;

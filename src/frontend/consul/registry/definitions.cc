@@ -219,7 +219,16 @@ Json::object_t Definitions::catalog_node(const Fields& body) {
 std::vector<const Json*> Definitions::check_objects(const Fields& body) {
   std::vector<const Json*> objects;
   const auto add = [&](const Json& object) {
-    const auto has_value = [](const Json& member) { return is_given(&member); };
+    // Some clients send a check that they do not use with durations of zero.
+    std::string ignored;
+    const Fields fields(object, ignored);
+    std::vector<const Json*> zeros;
+    for (const char* name : {"TTL", "Interval", "Timeout", "DeregisterCriticalServiceAfter"}) {
+      if (fields.duration(name) == std::chrono::nanoseconds(0)) zeros.push_back(fields.find(name));
+    }
+    const auto has_value = [&](const Json& member) {
+      return is_given(&member) && std::ranges::count(zeros, &member) == 0;
+    };
     if (std::any_of(object.begin(), object.end(), has_value)) objects.push_back(&object);
   };
   if (const Json* one = body.find("Check")) add(*one);
@@ -382,7 +391,11 @@ CheckDefinition Definitions::agent_check(const Fields& body) {
 // As in Consul, nobody runs these checks. Their definition is kept for external monitors.
 std::vector<CheckDefinition> Definitions::catalog_checks(const Fields& body) {
   std::vector<CheckDefinition> checks;
-  for (const Json* object : check_objects(body)) {
+  std::vector<const Json*> objects = check_objects(body);
+  // Of two with one id, that in Check counts.
+  std::ranges::stable_partition(
+      objects, [one = body.find("Check")](const Json* each) { return each != one; });
+  for (const Json* object : objects) {
     const Fields fields(*object, error_);
     const std::string name = name_in(fields, "Name");
     CheckDefinition check = any_check(fields, name_in(fields, "CheckID", name), name);
