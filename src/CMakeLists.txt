@@ -25,7 +25,8 @@ list(TRANSFORM optimized_modules REPLACE "^.+$" "$<TARGET_OBJECTS:kvorum_\\0>"
   OUTPUT_VARIABLE optimized)
 add_executable(kvorum main.cc ${optimized})
 kvorum_compile_as(kvorum usual)
-target_link_libraries(kvorum PRIVATE kvorum_node kvorum_cli kvorum_import kvorum_maintenance)
+target_link_libraries(kvorum PRIVATE kvorum_node kvorum_cli kvorum_import kvorum_maintenance
+  kvorum_agent)
 # The storage engine allocates each update on one thread and frees it on another, which jemalloc does
 # much better than libc. Sanitizers bring their own allocator.
 if(NOT KVORUM_SANITIZE)

@@ -14,6 +14,7 @@
 #include <new>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/lasting_memory.h"
 #include "base/machine_memory.h"
@@ -51,7 +52,12 @@ void shorten_stacks() {
 
 // jemalloc maps ahead and never unmaps. Under a limit, nothing would be left for scripts and
 // stacks.
-void adapt_to_limits(int, char**, char**) {
+void adapt_to_limits(int count, char** arguments, char**) {
+  // An agent holds little, and large pages would make that several times as much.
+  if (count > 1 && std::string_view(arguments[1]) == "agent") {
+    malloc_conf = KVORUM_MALLOC_CONF ",narenas:1,thp:never,tcache_max:4096";
+    return;
+  }
   if (kvorum::mapped_bytes_limit() == UINT64_MAX) return;
   malloc_conf = KVORUM_MALLOC_CONF ",retain:false";
   shorten_stacks();

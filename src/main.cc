@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "cli/agent/agent.h"
 #include "cli/import/import.h"
 #include "cli/maintenance/node_commands.h"
 #include "cli/maintenance/subcommands.h"
@@ -61,6 +62,8 @@ constexpr Subcommand kSubcommands[] = {
     {Group::kClient, "register", " <name> <value>",
      "Keep a service registered while it is healthy, or run a command under a lock",
      cli::run_register},
+    {Group::kClient, "agent", "", "Serve Consul's API and DNS to the programs of this machine",
+     cli::agent::run_agent},
     {Group::kClient, "watch", " <pattern>",
      "Print the changes of keys, render a file, or run a program", cli::run_watch},
     {Group::kClient, "log", " <key>", "List the changes of a key or prefix", cli::run_log},

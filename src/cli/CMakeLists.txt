@@ -13,4 +13,4 @@ target_link_libraries(kvorum_cli PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_js
 
 add_subdirectory(import)
 add_subdirectory(maintenance)
-add_subdirectory(agent/files)
+add_subdirectory(agent)

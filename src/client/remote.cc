@@ -60,6 +60,7 @@ Expected<void> Remote::connect_to_current(Deadline deadline) {
 
 std::optional<LoginFailure> Remote::try_login(const Login& login, Deadline deadline) {
   using Cause = LoginFailure::Cause;
+  login_ = login;
   transport_ = std::make_unique<Transport>();
   parser_ = std::make_unique<resp::ReplyParser>();
   if (const Status opened = transport_->connect(nodes_[current_], login.tls, deadline); !opened) {
@@ -78,7 +79,7 @@ std::optional<LoginFailure> Remote::try_login(const Login& login, Deadline deadl
 }
 
 void Remote::disconnect() {
-  if (transport_) current_ = (current_ + 1) % nodes_.size();
+  if (transport_) skip_node();
   transport_.reset();
 }
 

@@ -52,6 +52,16 @@ class Remote {
   // before you wait for this descriptor.
   int fd() const { return transport_ ? transport_->fd() : -1; }
 
+  // The node that is connected, or is tried next.
+  const net::Address& node() const { return nodes_[current_]; }
+  size_t node_count() const { return nodes_.size(); }
+  // Only while it is not connected.
+  void skip_node() { current_ = (current_ + 1) % nodes_.size(); }
+  // Of the connection.
+  const Login& login() const { return login_; }
+  // Gives the connection away. The next one goes to the same node.
+  std::unique_ptr<Transport> release() { return std::move(transport_); }
+
  private:
   Expected<void> connect_to_own_node();
   Expected<void> connect_to_current(Deadline deadline);
@@ -66,6 +76,7 @@ class Remote {
   uint64_t db_ = 0;
   Millis timeout_;
   size_t current_ = 0;
+  Login login_;
   Connector connector_;
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<resp::ReplyParser> parser_;

@@ -85,6 +85,17 @@ bool Transport::certificate_invalid() const {
 }
 
 Status Transport::write(std::string_view bytes, Deadline deadline) {
+  const Result<size_t> sent = write_until(bytes, deadline);
+  if (!sent) return tl::unexpected(sent.error());
+  return *sent == bytes.size() ? ok() : fail("sending the request timed out");
+}
+
+Result<size_t> Transport::write_some(std::string_view bytes) {
+  return write_until(bytes, now());
+}
+
+Result<size_t> Transport::write_until(std::string_view bytes, Deadline deadline) {
+  const size_t all = bytes.size();
   while (!bytes.empty()) {
     const size_t size = std::min<size_t>(bytes.size(), kTransferBytesMax);
     const ssize_t sent = ssl_ ? SSL_write(ssl_.get(), bytes.data(), static_cast<int>(size))
@@ -95,9 +106,9 @@ Status Transport::write(std::string_view bytes, Deadline deadline) {
     }
     const auto ready = wait_to_repeat(sent, true, deadline);
     if (!ready) return tl::unexpected(ready.error());
-    if (!*ready) return fail("sending the request timed out");
+    if (!*ready) break;
   }
-  return ok();
+  return all - bytes.size();
 }
 
 Result<std::string> Transport::read(Deadline deadline) {

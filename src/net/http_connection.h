@@ -61,6 +61,8 @@ class HttpConnection final : private ConnectionHandler {
   // Returns false if the caller should wait for on_stream_drained before it sends more.
   [[nodiscard]] bool stream(std::string_view bytes);
   void end_stream();
+  // Ends the connection, so that the client knows that the stream is incomplete.
+  void break_stream() { close(); }
 
  private:
   friend class HttpServer;

@@ -61,6 +61,11 @@ MODULES = {
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
         *["src/frontend/dns/zone_file.h", "src/frontend/dns/zone_review.h", "config/config.h"],
     ],
+    "src/cli/agent": [
+        *[*CLIENT, "config/config.h", "src/checks", "src/cli", "src/frontend/consul"],
+        *["src/frontend/dns/relay.h"],
+        *["src/frontend/http/cross_site.h", "src/frontend/http/request_text.h"],
+    ],
     "src/cli/maintenance": [
         *[*SERVER, "src/client", "src/server", "src/node", "src/cli"],
         *["src/frontend/dns/audit.h", "src/cli/import/redis_folder.h"],

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "base/parse_number.h"
 #include "frontend/consul/replies.h"
 #include "frontend/consul/service.h"
+#include "frontend/dns/consul_domain.h"
 #include "node/certificates.h"
 #include "node/ports/listening.h"
 #include "node/ports/registry_access.h"
@@ -48,7 +50,10 @@ consul::Rights rights_of(const std::shared_ptr<const Account>& account,
 }  // namespace
 
 ConsulPort::ConsulPort(NodeServices& node, RegistryThread& thread, const Certificates& certificates)
-    : node_(node), config_(node.settings.snapshot()) {
+    : node_(node),
+      config_(node.settings.snapshot()),
+      registry_(thread.registry().registry()),
+      domain_(std::make_unique<dns::ConsulDomain>()) {
   net::HttpOptions options;
   options.connections_max = config_->consul.max_connections;
   options.describe_error = consul::describe_http_error;
@@ -138,7 +143,13 @@ std::string ConsulPort::agent_of() const {
 
 Result<std::string> ConsulPort::answer_dns(const consul::Request& request,
                                            FunctionRef<bool(const client::Record&)> may_see) {
-  return fail("DNS {} {}", request.path, &may_see != nullptr);
+  Result<dns::ConsulDnsOptions> options = dns::ConsulDnsOptions::decode(request.get("options"));
+  if (!options) return tl::unexpected(options.error());
+  options->datacenter = config_->consul.datacenter;
+  options->own_host = self().address.host;
+  const dns::ReplyLimit limit{request.has("tcp"),
+                              parse_number<uint16_t>(request.get("bytes")).value_or(UINT16_MAX)};
+  return domain_->answer(request.body, limit, registry_, *options, may_see);
 }
 
 bool ConsulPort::leads() const {

@@ -8,8 +8,14 @@
 #include "frontend/consul/backend.h"
 #include "frontend/consul/counters.h"
 
+namespace kvorum::client {
+class Registry;
+}
 namespace kvorum::consul {
 class Service;
+}
+namespace kvorum::dns {
+class ConsulDomain;
 }
 
 namespace kvorum::server {
@@ -50,6 +56,8 @@ class ConsulPort final : private consul::Backend {
   NodeServices& node_;
   const std::shared_ptr<const Config> config_;
   const std::shared_ptr<consul::Counters> counters_ = std::make_shared<consul::Counters>();
+  const client::Registry& registry_;
+  const std::unique_ptr<dns::ConsulDomain> domain_;
   std::unique_ptr<consul::Service> service_;
 };
 

@@ -169,6 +169,7 @@ void AgentPart::renew(Exchange& exchange) const {
 Json AgentPart::heartbeat_reply(const std::string& node, std::optional<uint64_t> digest) const {
   Json reply{{"Node", node}, {"Datacenter", context_.config.consul.datacenter}};
   if (!digest) return reply;
+  reply["IsWhole"] = true;
   std::vector<std::pair<const Record*, uint64_t>> published;
   uint64_t sum = 0;
   if (const client::RegistryNode* found = registry_.node(node)) {

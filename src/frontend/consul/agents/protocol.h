@@ -1,14 +1,10 @@
-// What `kvorum agent` asks of a member, beyond Consul's API. All requests are PUT, and need a token
-// like any other. Any thread.
+// What `kvorum agent` asks of a member, beyond Consul's API. All are PUT, with a token. Any thread.
 //
 //   rights    [path...] -> [0 | kMayRead | kMayWrite | both...]
 //   heartbeat {Node, ID, Address, Insists, IsKnown, Meta, Checks, States, Digest}
-//             -> {Node, Datacenter, Instances?: [{Service, ID, Fingerprint}...]}
+//             -> {Node, Datacenter, IsWhole, Instances?: [{Service, ID, Fingerprint}...]}
 //   publish   {Node, Service, ID, Value?, States} -> true
-//   dns       the bytes of a query -> those of its reply
-//
-// A path is a key without services.prefix. Instances are only listed if the digest is not theirs.
-// An agent publishes each check as one that it reports, so no member runs it.
+//   dns?options=&bytes=[&tcp]  the bytes of a query -> those of its reply
 #pragma once
 
 #include <cstdint>
@@ -20,8 +16,12 @@
 
 namespace kvorum::consul::agents {
 
+// A path is a key without services.prefix.
 inline constexpr std::string_view kRightsPath = "/v1/kvorum/agent/rights";
+// Instances are only listed if the digest is not theirs. Without IsWhole, the node was only
+// renewed.
 inline constexpr std::string_view kHeartbeatPath = "/v1/kvorum/agent/heartbeat";
+// An agent publishes each check as one that it reports, so no member runs it.
 inline constexpr std::string_view kPublishPath = "/v1/kvorum/agent/publish";
 inline constexpr std::string_view kDnsPath = "/v1/kvorum/agent/dns";
 

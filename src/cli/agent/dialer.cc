@@ -1,0 +1,54 @@
+#include "cli/agent/dialer.h"
+
+#include <utility>
+#include <vector>
+
+namespace kvorum::cli::agent {
+
+Dialer::Dialer(net::EventLoop& loop, client::Remote remote, Done done)
+    : remote_(std::move(remote)), results_(loop, std::move(done)) {
+  loop.host(results_);
+  thread_.host(*this);
+  thread_.start();
+}
+
+bool Dialer::Results::drain() {
+  std::vector<Result<Dialed>> all;
+  if (!mailbox.drain(all)) return false;
+  for (Result<Dialed>& each : all) done(std::move(each));
+  return true;
+}
+
+bool Dialer::drain() {
+  std::vector<std::string> all;
+  if (!requests_.drain(all)) return false;
+  for (const std::string& avoided : all) results_.mailbox.post(connect(avoided));
+  return true;
+}
+
+Result<Dialed> Dialer::connect(const std::string& avoided) {
+  if (remote_.node().text() == avoided) remote_.skip_node();
+  std::string failures;
+  for (size_t tried = 0; tried < remote_.node_count(); ++tried) {
+    if (const auto connected = remote_.connect(); !connected) {
+      return fail("{}{}", failures, connected.error().message);
+    }
+    const std::string member = remote_.node().text();
+    const client::Expected<resp::Value> reply = remote_.call({"CLIENT", "CONSUL"});
+    if (reply) {
+      const client::Login& login = remote_.login();
+      consul::Token token{login.user.empty() ? "default" : login.user, login.password,
+                          login.needs_auth()};
+      return Dialed{remote_.release(), member, std::move(token)};
+    }
+    const std::string& message = reply.error().message;
+    const bool is_old = message.starts_with("ERR unknown subcommand");
+    if (!message.starts_with(member)) failures += member + ": ";
+    failures.append(is_old ? "upgrade it to version 1.1" : message).append("; ");
+    remote_.disconnect();
+  }
+  failures.resize(failures.size() - 2);
+  return fail("{}", failures);
+}
+
+}  // namespace kvorum::cli::agent

@@ -1,0 +1,54 @@
+// Dialer: opens connections to a member's client port, logs in, and switches them to Consul's API.
+// That blocks, so it has a thread. It stays with one member until that fails or is avoided. Its
+// public functions and callbacks belong to the agent's loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/mailbox.h"
+#include "base/stage_thread.h"
+#include "client/remote.h"
+#include "frontend/consul/request.h"
+#include "net/event_loop.h"
+
+namespace kvorum::cli::agent {
+
+struct Dialed {
+  std::shared_ptr<client::Transport> transport;
+  std::string member;
+  consul::Token login;
+};
+
+class Dialer final : private Stage {
+ public:
+  using Done = std::function<void(Result<Dialed>)>;
+
+  // Before the loop runs.
+  Dialer(net::EventLoop& loop, client::Remote remote, Done done);
+  ~Dialer() override { thread_.stop(); }
+
+  // One at a time. It tries each member once, and `avoided` last.
+  void dial(std::string avoided) { requests_.post(std::move(avoided)); }
+
+ private:
+  struct Results final : Stage {
+    Results(net::EventLoop& loop, Done callback)
+        : mailbox(kUnboundedMailbox, loop.waker()), done(std::move(callback)) {}
+    bool drain() override;
+
+    Mailbox<Result<Dialed>> mailbox;
+    const Done done;
+  };
+
+  bool drain() override;
+  Result<Dialed> connect(const std::string& avoided);
+
+  client::Remote remote_;
+  Results results_;
+  StageThread thread_{"dialer"};
+  Mailbox<std::string> requests_{kUnboundedMailbox, thread_.waker()};
+};
+
+}  // namespace kvorum::cli::agent

@@ -1,0 +1,122 @@
+#include "cli/agent/link.h"
+
+#include "base/parse_number.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::cli::agent {
+
+namespace {
+
+constexpr size_t kReplyHeadBytesMax = 64 << 10;
+constexpr std::string_view kEndOfHead = "\r\n\r\n";
+
+// Also tells whether the member closes the connection.
+Result<std::pair<ReplyHead, bool>> parse_head(std::string_view text) {
+  std::string_view line = http::take_until(text, '\n');
+  const bool is_http = http::take_until(line, ' ').starts_with("HTTP/1.");
+  ReplyHead head{parse_number<uint16_t>(http::take_until(line, ' ')).value_or(0)};
+  if (!is_http || head.status == 0) return fail("its reply is not HTTP");
+  bool closes = false;
+  while (!text.empty()) {
+    line = http::take_until(text, '\n');
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    const std::string_view name = http::take_until(line, ':');
+    const std::string_view value = http::trimmed(line);
+    if (name == "Content-Length") {
+      head.body_bytes = parse_number<size_t>(value).value_or(0);
+    } else if (name == "Connection") {
+      closes = value == "close";
+    } else if (name != "Date") {
+      head.headers.emplace_back(name, value);
+    }
+  }
+  return std::pair(std::move(head), closes);
+}
+
+}  // namespace
+
+Link::Link(net::EventLoop& loop, Dialed dialed) : loop_(loop), dialed_(std::move(dialed)) {
+  watch();
+}
+
+void Link::send(std::string request, Reader& reader) {
+  reader_ = &reader;
+  expects_body_ = !request.starts_with("HEAD ");
+  output_ = std::move(request);
+  sent_bytes_ = 0;
+  if (write_some() && output_.empty()) return;
+  watch();
+}
+
+void Link::set_paused(bool paused) {
+  if (std::exchange(is_paused_, paused) != paused && is_open()) watch();
+}
+
+void Link::close() {
+  reader_ = nullptr;
+  watch_.reset();
+  dialed_.transport.reset();
+}
+
+// An idle link reads too, so that it notices when the member closes it.
+void Link::watch() {
+  watch_.reset();
+  if (is_paused_) return;
+  watch_.emplace(loop_, dialed_.transport->fd(), net::SocketWatch::Events{true, !output_.empty()},
+                 [this](net::SocketWatch::Events events) { on_ready(events); });
+}
+
+Status Link::write_some() {
+  const auto sent = dialed_.transport->write_some(std::string_view(output_).substr(sent_bytes_));
+  if (!sent) return tl::unexpected(sent.error());
+  sent_bytes_ += *sent;
+  if (sent_bytes_ == output_.size()) std::string().swap(output_);
+  return ok();
+}
+
+// A member may refuse a request before it has read all of it, so the reply comes first.
+void Link::on_ready(net::SocketWatch::Events events) {
+  const std::shared_ptr<Link> self = shared_from_this();
+  Status status = ok();
+  if (events.read) {
+    status = dialed_.transport->read(client::now()).and_then([this](const std::string& bytes) {
+      return bytes.empty() ? ok() : take(bytes);
+    });
+  } else if (!output_.empty()) {
+    status = write_some();
+    if (output_.empty()) watch();
+  }
+  if (!status) end(status);
+}
+
+Status Link::take(std::string_view bytes) {
+  if (reader_ == nullptr) return fail("it has sent a reply to no request");
+  std::string received;
+  if (!body_left_) {
+    const size_t end = head_.append(bytes).find(kEndOfHead);
+    if (end == std::string::npos) {
+      return head_.size() > kReplyHeadBytesMax ? fail("its reply is not HTTP") : ok();
+    }
+    received = std::exchange(head_, {});
+    bytes = std::string_view(received).substr(end + kEndOfHead.size());
+    auto parsed = parse_head(std::string_view(received).substr(0, end));
+    if (!parsed) return tl::unexpected(parsed.error());
+    is_last_ = parsed->second || !output_.empty();
+    body_left_ = expects_body_ ? parsed->first.body_bytes : 0;
+    reader_->on_head(std::move(parsed->first));
+  }
+  if (bytes.size() > *body_left_) return fail("its reply is longer than it says");
+  *body_left_ -= bytes.size();
+  if (reader_ != nullptr && !bytes.empty()) reader_->on_body(bytes);
+  if (reader_ != nullptr && body_left_ == 0U) end(ok());
+  return ok();
+}
+
+void Link::end(const Status& status) {
+  Reader* reader = std::exchange(reader_, nullptr);
+  body_left_.reset();
+  status && !is_last_ ? set_paused(false) : close();
+  if (reader != nullptr) reader->on_end(status);
+}
+
+}  // namespace kvorum::cli::agent

@@ -1,0 +1,88 @@
+// Publisher: keeps the node alive, and makes the cluster's copy of this machine's registrations
+// match the agent's. Each heartbeat compares the two, so whatever was lost, removed or overtaken by
+// a late write is published again. Used by the agent's loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cli/agent/cluster.h"
+#include "cli/agent/registrations.h"
+#include "frontend/consul/json.h"
+
+namespace kvorum::cli::agent {
+
+struct NodeSettings {
+  bool insists = false;  // on its name
+  std::string ports;     // they tell two agents of one machine apart
+  std::string address;   // empty: that of its connections
+  std::string datacenter;
+  std::map<std::string, std::string> meta;
+  std::optional<consul::Token> token;  // replaces the agent's login
+};
+
+class Publisher {
+ public:
+  Publisher(net::EventLoop& loop, Cluster& cluster, Registrations& registrations);
+
+  void configure(NodeSettings settings);
+  // The node has its final name, and is this agent's.
+  bool has_node() const { return has_node_; }
+  // Nothing while the cluster is expected to get the record soon. Otherwise the cluster's refusal,
+  // or an empty text.
+  std::optional<std::string> outcome_of(const std::string& key) const;
+  // Removes the node and its instances from the cluster. The registrations stay.
+  void leave(std::function<void()> done);
+
+  // Called when has_node() or an outcome may have changed.
+  std::function<void()> on_progress = [] {};
+
+ private:
+  struct Item {
+    std::optional<uint64_t> wanted;  // the fingerprint; nothing if it is to be removed
+    bool is_published = false;
+    uint64_t changed_at = 0;  // in `changes_`
+    Monotonic retry_at{0};
+    std::string refusal{};
+    std::shared_ptr<Cluster::Call> call{};
+  };
+
+  void note_change(const std::string& key);
+  void note_change_of_all();
+  std::optional<uint64_t> describe(const std::string& key, consul::Json& body);
+  void publish_due();
+  void publish(const std::string& key, Item& item);
+  void on_published(const std::string& key, uint64_t changed_at, const Reply& reply);
+  void beat();
+  std::string heartbeat_body();
+  void on_beaten(const Reply& reply);
+  void take_node(const consul::Fields& reply);
+  void compare(const consul::Json* instances);
+  void report(const std::string& problem);
+  void remove_node();
+
+  net::EventLoop& loop_;
+  Cluster& cluster_;
+  Registrations& registrations_;
+  NodeSettings settings_;
+  client::ByName<Item> items_;
+  std::set<std::string> unpublished_;
+  size_t publishing_ = 0;
+  uint64_t changes_ = 0;
+  uint64_t node_changed_at_ = 0;
+  uint64_t beat_began_at_ = 0;  // in `changes_`
+  uint64_t node_published_at_ = 0;
+  bool has_node_ = false;
+  std::optional<std::string> problem_;  // of the last heartbeat; empty if it has worked
+  std::string reported_;
+  Monotonic reported_at_{0};
+  std::function<void()> on_left_;
+  std::shared_ptr<Cluster::Call> node_call_;
+  net::Timer beat_timer_;
+  net::Timer publish_timer_;
+};
+
+}  // namespace kvorum::cli::agent

@@ -1,0 +1,140 @@
+#include "cli/agent/registrations.h"
+
+#include <utility>
+
+#include "base/logger.h"
+
+namespace kvorum::cli::agent {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kSaveOfChange{500};
+// Reports that only renew a TTL are saved this late. So a TTL gets as much more after a restart.
+constexpr milliseconds kSaveOfRenewal{5000};
+
+}  // namespace
+
+Registrations::Registrations(net::EventLoop& loop, const checks::Settings& settings,
+                             StateFolder folder, SavedState state)
+    : loop_(loop),
+      settings_(settings),
+      folder_(std::move(folder)),
+      state_(std::move(state)),
+      names_(loop),
+      save_timer_(loop, [this] { on_save_due(); }),
+      wake_timer_(loop, [this] {
+        while (waits_.wake_next()) {
+        }
+      }) {
+  client::ByName<LocalKeys::Entry> entries;
+  const auto wall_ms = static_cast<int64_t>(clock_.wall_ms());
+  for (auto& [key, saved] : std::exchange(state_.keys, {})) {
+    const milliseconds left =
+        milliseconds(static_cast<int64_t>(saved.deadline) - wall_ms) + kSaveOfRenewal;
+    if (saved.deadline != 0 && left.count() <= 0) continue;
+    entries[key] = {std::move(saved.value),
+                    saved.deadline == 0 ? Monotonic::max() : clock_.monotonic() + left};
+  }
+  build(state_.node_name, entries);
+}
+
+void Registrations::build(const std::string& node,
+                          const client::ByName<LocalKeys::Entry>& entries) {
+  model_.reset();
+  model_ = std::make_unique<Model>(node, waits_);
+  // The values come first, because a probe's state counts as stale if it is older than its check.
+  for (const bool states : {false, true}) {
+    for (const auto& [key, entry] : entries) {
+      if ((record_key_of(key) != key) == states) keys().set(key, entry);
+    }
+  }
+  model_->checks.emplace(loop_, settings_, names_, keys(), [this] { commit(); });
+  keys().on_change = [this](const client::Change& change) {
+    model_->checks->apply(change);
+    changed_.insert(record_key_of(change.item.first));
+  };
+}
+
+void Registrations::rename(const std::string& node) {
+  const std::string old_key = keys().node_key();
+  const std::string new_key = keys().registry().layout().node_key(node);
+  client::ByName<LocalKeys::Entry> entries;
+  for (const auto& [key, entry] : keys().entries()) {
+    std::string moved = key;
+    if (key == old_key) {
+      moved = new_key;
+    } else if (record_key_of(key) == old_key) {
+      moved = client::state_key(new_key, LocalKeys::kPrefix.size(), key.substr(key.rfind('/') + 1));
+    }
+    entries[moved] = entry;
+  }
+  state_.node_name = node;
+  build(node, entries);
+  save_soon();
+}
+
+void Registrations::run(const consul::registry::Plan& plan,
+                        const std::optional<consul::Token>& token) {
+  keys().run(plan, loop_.now());
+  for (const auto& [key, value] : plan.expected) {
+    const client::Record* record = keys().registry().string_at(key);
+    if (token && record != nullptr && record->is_instance() && state_.tokens[key] != *token) {
+      state_.tokens[key] = *token;
+      changed_.insert(key);
+    }
+  }
+  if (!plan.commands.empty()) save_within(kSaveOfRenewal);
+  commit();
+}
+
+void Registrations::commit() {
+  model_->checks->commit();
+  if (changed_.empty()) return;
+  save_within(kSaveOfChange);
+  wake_timer_.once({});
+  for (const std::string& key : std::exchange(changed_, {})) on_change(key);
+}
+
+void Registrations::wake(std::string_view topic) {
+  waits_.note_change(topic);
+  wake_timer_.once({});
+}
+
+void Registrations::save_within(milliseconds delay) {
+  if (loop_.now() + delay >= save_at_) return;
+  save_at_ = loop_.now() + delay;
+  save_timer_.once(delay);
+}
+
+void Registrations::save_soon(Saved done) {
+  if (done) saving_.push_back(std::move(done));
+  save_within({});
+}
+
+Status Registrations::save() {
+  const Monotonic now = clock_.monotonic();
+  const UnixMillis wall_ms = clock_.wall_ms();
+  for (const auto& [key, entry] : keys().entries()) {
+    const auto left = std::max<int64_t>((entry.deadline - now) / milliseconds(1), 0);
+    state_.keys[key] = {entry.value, entry.deadline == Monotonic::max()
+                                         ? 0
+                                         : wall_ms + static_cast<UnixMillis>(left)};
+  }
+  Status saved = folder_.save(state_);
+  state_.keys.clear();
+  return saved;
+}
+
+void Registrations::on_save_due() {
+  save_at_ = Monotonic::max();
+  const Status saved = save();
+  if (!saved) save_within(kSaveOfRenewal);
+  if (!std::exchange(has_failed_to_save_, !saved) && !saved) {
+    log_warning("a restart would lose registrations: {}", saved.error().message);
+  }
+  for (const Saved& done : std::exchange(saving_, {})) done(saved);
+}
+
+}  // namespace kvorum::cli::agent

@@ -1,0 +1,77 @@
+// Registrations: what is registered on this machine. The agent's copy is the true one: it is kept
+// in the agent's folder, and the cluster's is made to match it. Used by the agent's loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/agent/local_checks.h"
+#include "cli/agent/saved_state.h"
+#include "frontend/consul/registry/topics.h"
+
+namespace kvorum::cli::agent {
+
+class Registrations {
+ public:
+  using Saved = std::function<void(const Status&)>;
+
+  // `settings` must outlive it.
+  Registrations(net::EventLoop& loop, const checks::Settings& settings, StateFolder folder,
+                SavedState state);
+
+  // Both are replaced by rename().
+  LocalKeys& keys() { return model_->keys; }
+  const consul::registry::Topics& topics() const { return model_->topics; }
+  consul::Waits& waits() { return waits_; }
+  // Without the keys. Call save_soon() after a change.
+  SavedState& state() { return state_; }
+
+  // The instances that the plan writes are published with `token` from now on, if it is given.
+  void run(const consul::registry::Plan& plan, const std::optional<consul::Token>& token);
+  void rename(const std::string& node);
+  // Wakes, in a later turn, those among waits() that wait for the topic.
+  void wake(std::string_view topic);
+  // Before the process ends. It kills the scripts that are running.
+  void stop_checks() { model_->checks.reset(); }
+  // Those who ask in one turn share one write.
+  void save_soon(Saved done = {});
+  Status save();
+
+  // Gets the key of a record whose value or states have changed.
+  std::function<void(const std::string& key)> on_change = [](const std::string&) {};
+
+ private:
+  struct Model {
+    Model(const std::string& node, consul::Waits& waits)
+        : keys(node), topics(keys.registry(), waits) {}
+
+    LocalKeys keys;
+    consul::registry::Topics topics;
+    std::optional<LocalChecks> checks;
+  };
+
+  void build(const std::string& node, const client::ByName<LocalKeys::Entry>& entries);
+  void commit();
+  void save_within(std::chrono::milliseconds delay);
+  void on_save_due();
+
+  net::EventLoop& loop_;
+  const checks::Settings& settings_;
+  const StateFolder folder_;
+  SavedState state_;
+  SystemClock clock_;
+  consul::Waits waits_;
+  checks::HostNames names_;
+  std::unique_ptr<Model> model_;
+  std::set<std::string> changed_;  // since the last commit
+  std::vector<Saved> saving_;
+  Monotonic save_at_ = Monotonic::max();
+  bool has_failed_to_save_ = false;
+  net::Timer save_timer_;
+  net::Timer wake_timer_;
+};
+
+}  // namespace kvorum::cli::agent

@@ -1,0 +1,110 @@
+#include "cli/agent/saved_state.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+
+#include "base/replace_file.h"
+#include "cli/agent/local_keys.h"
+#include "frontend/consul/json.h"
+#include "frontend/http/request_text.h"
+
+namespace kvorum::cli::agent {
+
+namespace {
+
+using consul::Fields;
+using consul::Json;
+
+constexpr uint64_t kStateFormat = 1;
+
+// Passwords need not be UTF-8.
+std::string text_of(const consul::Token& token) {
+  return token.given ? "Basic " + http::encode_base64(token.user + ":" + token.password) : "";
+}
+
+Result<SavedState> parse_state(std::string_view text) {
+  const Result<Json> json = consul::parse_json(text);
+  if (!json) return fail("it is not JSON");
+  std::string error;
+  const Fields fields(*json, error);
+  if (fields.number("format") != kStateFormat) return fail("it has an unknown format");
+  SavedState state;
+  state.node_id = fields.text("NodeId");
+  state.node_name = fields.text("NodeName");
+  state.address = fields.text("Address");
+  state.datacenter = fields.text("Datacenter");
+  if (fields.find("IsClusterOpen") != nullptr) state.is_cluster_open = fields.flag("IsClusterOpen");
+  for (const std::string& id : fields.texts("FileServices")) state.file_services.insert(id);
+  for (const std::string& id : fields.texts("FileChecks")) state.file_checks.insert(id);
+  const auto for_each_in = [&](const char* name, const auto& visit) {
+    const Json* object = fields.find(name);
+    if (object == nullptr) return;
+    for (const auto& [key, value] : object->items()) {
+      if (!key.starts_with(LocalKeys::kPrefix)) return fields.reject(name, "an object of keys");
+      visit(key, Fields(value, error));
+    }
+  };
+  for_each_in("Keys", [&](const std::string& key, const Fields& entry) {
+    constexpr uint64_t kDeadlineMax = uint64_t{1} << 42;
+    state.keys[key] = {entry.text("Value"), entry.number("Deadline", kDeadlineMax).value_or(0)};
+  });
+  for_each_in("Tokens", [&](const std::string& key, const Fields& entry) {
+    const auto login = http::parse_basic(entry.text("Authorization"));
+    state.tokens[key] = login ? consul::Token{login->user, login->password, true} : consul::Token();
+  });
+  if (!error.empty()) return fail("a member has the wrong type");
+  return state;
+}
+
+}  // namespace
+
+Result<StateFolder> StateFolder::open(const std::string& folder) {
+  std::error_code error;
+  if (std::filesystem::create_directories(folder, error)) {
+    std::filesystem::permissions(folder, std::filesystem::perms::owner_all, error);
+  }
+  net::Fd lock(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!lock.valid()) {
+    return fail("cannot use the folder {}: {}; choose another with --data-dir", folder,
+                error ? error.message() : net::errno_text(errno));
+  }
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return fail("another agent uses the folder {}; stop it, or choose another with --data-dir",
+                folder);
+  }
+  return StateFolder(folder + "/kvorum-agent.json", std::move(lock));
+}
+
+Result<SavedState> StateFolder::load() const {
+  std::ifstream file(file_, std::ios::binary);
+  if (!file && errno == ENOENT) return SavedState();
+  if (!file || std::filesystem::is_directory(file_)) {
+    return fail("cannot read {}: {}", file_, net::errno_text(file ? EISDIR : errno));
+  }
+  Result<SavedState> state = parse_state(std::string(std::istreambuf_iterator(file), {}));
+  if (state) return state;
+  return fail("cannot load {}: {}. If you remove it, this machine's programs must register again",
+              file_, state.error().message);
+}
+
+Status StateFolder::save(const SavedState& state) const {
+  Json json{{"format", kStateFormat},          {"node_id", state.node_id},
+            {"node_name", state.node_name},    {"address", state.address},
+            {"datacenter", state.datacenter},  {"file_services", state.file_services},
+            {"file_checks", state.file_checks}};
+  if (state.is_cluster_open) json["is_cluster_open"] = *state.is_cluster_open;
+  for (const auto& [key, entry] : state.keys) {
+    json["keys"][key] = {{"value", entry.value}, {"deadline", entry.deadline}};
+  }
+  for (const auto& [key, token] : state.tokens) {
+    json["tokens"][key]["authorization"] = text_of(token);
+  }
+  return replace_file(file_, consul::text_of(json) + "\n");
+}
+
+}  // namespace kvorum::cli::agent
