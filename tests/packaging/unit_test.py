@@ -3,6 +3,7 @@
 `released/` has the units of earlier releases, which users have copied. Never edit those."""
 
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -10,11 +11,13 @@ import shlex
 import socket
 import tempfile
 import unittest
+import urllib.request
 
 import sandbox
 from service import WAIT_SECONDS, harness, run, serving, settings, write_everything
 
 PACKAGED_UNIT = harness.ROOT / "tools/packaging/kvorum.service.in"
+AGENT_UNIT = harness.ROOT / "tools/packaging/kvorum-agent.service.in"
 COPIED_UNIT = harness.ROOT / "tools/kvorum.service"
 RELEASED_UNITS = sorted(pathlib.Path(__file__).with_name("released").iterdir())
 PACKAGED_OPTIONS = (harness.ROOT / "tools/packaging/debian/kvorum.yaml").read_text()
@@ -24,6 +27,7 @@ PARENTS = {"State": "/var/lib", "Logs": "/var/log", "Runtime": "/run", "Configur
 # The settings that add commands, or change their variables or files.
 RELEVANT = r"(?m)^(Exec\w+|\w*Environment\w*|\w+Paths|\w+Directory|DynamicUser)="
 KNOWN = "ExecStartPre ExecStart ExecReload ReadWritePaths WorkingDirectory "
+KNOWN += "EnvironmentFile InaccessiblePaths "  # a sandbox has only the unit's own folders
 KNOWN += " ".join(f"{kind}Directory" for kind in PARENTS)
 NOTIFY_SOCKET = "kvorum-test-notify"
 PROCESSES_ONLY = "/run/proc"  # for ProcSubset=pid
@@ -42,6 +46,7 @@ class Service:
         self.box = sandbox.Sandbox(user, [group], working_folder, variables, files, {})
         self.mount_folders(root)
         (root / "hosts").write_text("127.0.0.1 localhost\n127.0.0.2 twice\n127.0.0.3 twice\n")
+        self.root = root
         (root / "etc/kvorum/kvorum.yaml").write_text(options)
         os.chown(root / "etc/kvorum/kvorum.yaml", user, group)
 
@@ -62,8 +67,17 @@ class Service:
             box.writable["/tmp"] = box.make_folder(root / "tmp", 0o700)
 
     def commands(self, name):
-        lines = settings(self.unit, name)
-        return [shlex.split(line.replace("@kvorum_bindir@", sandbox.PROGRAMS)) for line in lines]
+        """$NAME as a word of its own becomes the words of that variable."""
+        variables = {}
+        for path in settings(self.unit, "EnvironmentFile"):
+            words = shlex.split((self.root / path.lstrip("-/")).read_text(), comments=True)
+            variables |= dict(word.split("=", 1) for word in words)
+
+        def expanded(line):
+            for word in shlex.split(line.replace("@kvorum_bindir@", sandbox.PROGRAMS)):
+                yield from variables.get(word[1:], "").split() if word[0] == "$" else [word]
+
+        return [list(expanded(line)) for line in settings(self.unit, name)]
 
     def execute(self, name):
         return "".join(self.box.run(*command) for command in self.commands(name))
@@ -124,6 +138,39 @@ class Units(unittest.TestCase):
                 log.unlink()
                 service.execute("ExecReload")
                 harness.wait_until(log.exists, "the log is reopened")
+
+    def test_the_agent_runs_a_script_and_reloads_its_folder(self):
+        def states():
+            self.assertIsNone(process.poll())
+            with contextlib.suppress(OSError):
+                with opener.open("http://127.0.0.1:8500/v1/agent/checks") as reply:
+                    return {name: each["Status"] for name, each in json.load(reply).items()}
+
+        def define(name):
+            check = f'check {{ name = "{name}" args = ["head", "/proc/meminfo"] interval = "1s" }}'
+            text = f"enable_local_script_checks = true\n{check}"
+            (agent.root / "etc/kvorum/agent.d/check.hcl").write_text(text)
+
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        member = self.service(PACKAGED_UNIT, "consul: {port: 18500}")
+        agent = self.service(AGENT_UNIT, "")
+        self.assertEqual(settings(AGENT_UNIT, "ProcSubset"), [])
+        agent.box.read_only["/proc"] = "/proc"
+        (agent.root / "etc/default").mkdir()
+        flags = 'AGENT_FLAGS="--nodes 127.0.0.1:18500"'
+        (agent.root / "etc/default/kvorum-agent").write_text(flags)
+        define("first")
+        with member.running(), agent.box.start(*agent.commands("ExecStart")) as process:
+            try:
+                harness.wait_until(lambda: states() == {"first": "passing"}, "the script passes")
+                define("second")
+                children = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children")
+                agent.box.variables["MAINPID"] = children.read_text().strip()
+                agent.execute("ExecReload")
+                harness.wait_until(lambda: states() == {"second": "passing"}, "it has reloaded")
+            finally:
+                process.terminate()
+        self.assertEqual(process.returncode, 0)
 
     def test_released_units_start(self):
         for unit in RELEASED_UNITS:
