@@ -276,7 +276,8 @@ class Tokens(Case):
     def test_it_stops_if_the_cluster_lacks_the_policy_of_its_files(self):
         self.local.kill()
         with self.port.server.client() as admin:
-            admin.pipeline([("AUTH", "admin"), ("ACL", "SETUSER", "default", "nopass")])
+            admin.call("AUTH", "admin")
+            admin.call("CONFIG", "SET", "requirepass", "")
         self.assertEqual(self.local.launch().process.wait(60), 1)
         self.assertIn("give that user a password", self.local.log())
 

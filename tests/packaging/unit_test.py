@@ -157,7 +157,7 @@ class Units(unittest.TestCase):
         self.assertEqual(settings(AGENT_UNIT, "ProcSubset"), [])
         agent.box.read_only["/proc"] = "/proc"
         (agent.root / "etc/default").mkdir()
-        flags = 'AGENT_FLAGS="--nodes 127.0.0.1:18500"'
+        flags = 'AGENT_FLAGS="--nodes 127.0.0.1:6379"'
         (agent.root / "etc/default/kvorum-agent").write_text(flags)
         define("first")
         with member.running(), agent.box.start(*agent.commands("ExecStart")) as process:

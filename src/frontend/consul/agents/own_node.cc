@@ -28,6 +28,10 @@ OwnNode::OwnNode(Context& context) : context_(context), timer_(context.loop, [th
 }
 
 bool OwnNode::applies() const {
+  return is_wanted() && (!is_denied_ || own_node() != nullptr);
+}
+
+bool OwnNode::is_wanted() const {
   const Config::Consul& options = context_.config.consul;
   return !options.shared_agent && options.agent_name != options.node_name &&
          context_.backend.has_agents() && !is_on_loopback(context_.backend.self().address);
@@ -78,7 +82,7 @@ void OwnNode::beat() {
   if (is_beating_) return;
   timer_.once(kClaimPause);
   const bool is_ready = context_.mirror->is_ready();
-  if (!applies()) return on_beaten(false);
+  if (!is_wanted()) return on_beaten(false);
   if (!is_ready && last_name_.empty()) return;
   is_beating_ = true;
   const client::RegistryLayout& layout = context_.registry.layout();
@@ -106,11 +110,12 @@ void OwnNode::on_beaten(const client::Expected<bool>& outcome) {
                      outcome.error().kind != client::ErrorKind::kNodeFailed;
   timer_.once(lasts || outcome.value_or(false) ? kHeartbeatPeriod : kClaimPause);
   client::Expected<void> result = outcome.map([](bool) {});
+  if (outcome || lasts) is_denied_ = lasts && outcome.error().lacks_access();
   if (lasts) {
     const std::string message =
         fmt::format("this member cannot register its node as services.user '{}': {}",
                     context_.config.services.user, outcome.error().message);
-    result = tl::unexpected(client::Error{{message}});
+    result = applies() ? tl::unexpected(client::Error{{message}}) : client::Expected<void>();
     if (context_.loop.now() >= silent_until_) {
       silent_until_ = context_.loop.now() + std::chrono::minutes(1);
       context_.backend.warn(message);

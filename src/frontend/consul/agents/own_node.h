@@ -29,6 +29,7 @@ class OwnNode {
   void claim(Done done);
 
  private:
+  bool is_wanted() const;
   Claim wanted() const;
   const client::RegistryNode* own_node() const;
   void beat();
@@ -38,6 +39,7 @@ class OwnNode {
   const std::string host_name_ = machine_host_name();
   std::string last_name_;  // for which the last heartbeat was sent
   bool is_beating_ = false;
+  bool is_denied_ = false;  // services.user may not write the node
   Monotonic silent_until_{0};
   std::vector<Done> waiting_;
   net::Timer timer_;

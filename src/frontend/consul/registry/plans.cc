@@ -99,9 +99,10 @@ void run_plan(client::LoginLink& link, const client::RegistryLayout& layout, Pla
   if (std::optional<client::Request> renewal = std::exchange(plan.renewal, std::nullopt)) {
     return link.call({std::move(*renewal)}, [&link, &layout, rest = std::move(plan),
                                              then = std::move(done)](const auto& outcome) {
-      if (!outcome) return then(tl::unexpected(outcome.error()));
-      (*outcome)->integer == 1 && !rest.outlasts_renewal ? then(true)
-                                                         : run_plan(link, layout, rest, then);
+      // The commands can do without RENEW, which the user may lack.
+      if (!outcome && !outcome.error().lacks_access()) return then(tl::unexpected(outcome.error()));
+      const bool is_renewed = outcome && (*outcome)->integer == 1;
+      is_renewed && !rest.outlasts_renewal ? then(true) : run_plan(link, layout, rest, then);
     });
   }
   const PlanCall call(plan);
