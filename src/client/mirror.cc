@@ -181,10 +181,14 @@ void Mirror::enqueue(Change change) {
 
 // Returns whether the batch is complete.
 bool Mirror::apply_some() {
+  // A long value can take a hundred times as long as a short one.
+  constexpr size_t kTurnBytesMax = 256 << 10;
   Batch& batch = *attempt_.batch;
+  size_t bytes = 0;
   for (size_t left = copy_.changes_per_turn(); batch.applied < batch.changes.size(); --left) {
-    if (left == 0 || !link_.is_open()) return false;
+    if (left == 0 || bytes > kTurnBytesMax || !link_.is_open()) return false;
     const Change change = std::move(batch.changes[batch.applied++]);
+    if (copy_.changes_per_turn() != SIZE_MAX) bytes += change.value.size();
     copy_.apply(change);
   }
   return true;

@@ -41,7 +41,8 @@ class Mirror final : private LocalLink::Owner {
     virtual void apply(const Change& change) = 0;
     // The changes so far make a whole state. `loaded`: it is the first since clear().
     virtual void commit(bool loaded) = 0;
-    // After so many changes, the loop does other work. The mirror is not ready meanwhile.
+    // After so many changes, or fewer long ones, the loop does other work. The mirror is not ready
+    // meanwhile.
     virtual size_t changes_per_turn() const { return SIZE_MAX; }
     // Also those of deadlines, and those of other data types.
     virtual bool wants_all_changes() const { return false; }
