@@ -300,7 +300,7 @@ class Files(Case):
         (agent.files / "b.hcl").write_text('check { name = "c" service_id = "gone" ttl = "1s" }')
         self.assertFalse(agent.reload())
         self.assertEqual(sorted(agent.get("/v1/agent/services").json), ["api", "hcl", "json"])
-        (agent.files / "b.hcl").write_text('domain = "example"\nservice { name = "web" id = "new" }')
+        (agent.files / "b.hcl").write_text('domain = "example" service { name = "web" id = "new" }')
         self.assertTrue(agent.reload())
         eventually(lambda: ids(member.get(WEB + "?passing")), ["api", "json", "new"])
         self.assertEqual(states(member), {"serfHealth": "passing", "alive": "passing"})
@@ -315,12 +315,14 @@ class Files(Case):
         member = self.member()
         agent = self.agent(member)
         check = {"id": "own", "args": ["sh", "-c", "echo slow; exit 1"], "interval": "1s"}
-        (agent.files / "a.json").write_text(json.dumps({"service": {"name": "web", "check": check}}))
+        both = {"service": {"name": "web", "check": check}, "check": {**check, "id": "of-node"}}
+        (agent.files / "a.json").write_text(json.dumps(both))
         self.assertEqual(agent.launch().process.wait(60), 1)
         self.assertIn("a.json", agent.log())
         (agent.files / "b.hcl").write_text("enable_script_checks = true")
         agent.start()
-        eventually(lambda: states(member).get("own"), "warning")
+        wanted = {"serfHealth": "passing", "own": "warning", "of-node": "warning"}
+        eventually(lambda: states(member), wanted)
         self.assertIn("slow", member.get("/v1/health/checks/web").json[0]["Output"])
         self.assert_refused(agent.put(REGISTER, {"Name": "db", "Check": check}), 400, "Args")
 

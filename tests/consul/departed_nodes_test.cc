@@ -15,7 +15,9 @@ struct Departed : ::testing::Test, registry::OfflineRegistry {
     run(*plan_heartbeat(edit, index, claim.name));
   }
   void lapse(const std::string& node) {
-    run({.expected = {}, .commands = {{"DEL", renewal_of(index.layout(), node)[1]}}, .renewal = {}});
+    run({.expected = {},
+         .commands = {{"DEL", renewal_of(index.layout(), node)[1]}},
+         .renewal = {}});
   }
   void look_after(Monotonic time) {
     now += time;

@@ -43,6 +43,9 @@ OTHER_PROGRAMS = {
     "systemctl": "--now",
     "useradd": "--home-dir --shell --system --user-group",
 }
+# They look like options, but are settings in Consul's files, or a name in its DNS.
+CONSULS_NAMES = """acl.default_policy acl.enabled acl.tokens.agent acl.tokens.default tls.defaults
+    tls.https tls.internal_rpc consul.service.consul"""
 # Limits without an option: the beginning of a table's row, and the constants that it shows.
 FIXED_LIMITS = {
     "reference/limits.md": {
@@ -94,7 +97,7 @@ def unknown_options(text):
     if "values.yaml" in text:
         values = yaml.safe_load((ROOT / "tools/packaging/helm/values.yaml").read_text())
         known |= {f"tls.{name}" for name in values["tls"]}
-    return set(named) - known
+    return set(named) - known - set(CONSULS_NAMES.split())
 
 
 def unknown_flags(text):

@@ -102,9 +102,9 @@ class Cluster::Pending final : public Call,
   enum class State : uint8_t { kWaiting, kSent, kPausing, kDone };
 
   milliseconds time_left() const {
-    const Monotonic end = options_.patience ? began_ + *options_.patience
-                                            : std::max(began_ + kLeastPatience,
-                                                       cluster_.healthy_at_ + kFailoverTime);
+    const Monotonic end =
+        options_.patience ? began_ + *options_.patience
+                          : std::max(began_ + kLeastPatience, cluster_.healthy_at_ + kFailoverTime);
     return std::chrono::ceil<milliseconds>(end - cluster_.loop_.now());
   }
 
@@ -133,13 +133,13 @@ class Cluster::Pending final : public Call,
     std::shared_ptr<Link> link = std::exchange(link_, nullptr);
     // The password in its login may have been replaced.
     if (options_.token || reply_.head.status != 403) cluster_.keep(std::move(link));
-    if (options_.is_heartbeat ? !reply_.is_verdict() : reply_.body.starts_with("LOADING") &&
-                                                            had_no_effect(reply_)) {
+    if (options_.is_heartbeat ? !reply_.is_verdict()
+                              : reply_.body.starts_with("LOADING") && had_no_effect(reply_)) {
       cluster_.leave_member(member, false);
     }
-    const bool may_repeat = had_no_effect(reply_) || (options_.is_repeatable &&
-                                                      !reply_.is_verdict() &&
-                                                      reply_.body.starts_with("UNCERTAIN the"));
+    const bool may_repeat =
+        had_no_effect(reply_) || (options_.is_repeatable && !reply_.is_verdict() &&
+                                  reply_.body.starts_with("UNCERTAIN the"));
     may_repeat ? retry(std::move(reply_)) : finish(reply_);
   }
 
@@ -150,7 +150,8 @@ class Cluster::Pending final : public Call,
     if (options_.is_repeatable && !streams_) {
       return retry(failure(fmt::format("No known Consul servers: {}: {}", member, why)));
     }
-    finish(failure(fmt::format("UNCERTAIN {}: {}; check whether the request took effect", member, why)));
+    finish(failure(
+        fmt::format("UNCERTAIN {}: {}; check whether the request took effect", member, why)));
   }
 
   void retry(Reply otherwise) {

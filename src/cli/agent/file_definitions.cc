@@ -24,7 +24,8 @@ tl::expected<Plan, consul::registry::Refusal> plan_of(LocalKeys& keys, std::stri
 }
 
 // A script is named after its text, so a check starts over when that changes.
-Status register_all(const AgentFiles& files, LocalKeys& keys, Scripts& scripts, const RunPlan& run) {
+Status register_all(const AgentFiles& files, LocalKeys& keys, Scripts& scripts,
+                    const RunPlan& run) {
   consul::registry::NameScript name_script;
   if (files.enables_scripts) {
     name_script = [&scripts](std::vector<std::string> argv) {

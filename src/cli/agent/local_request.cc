@@ -125,7 +125,8 @@ void LocalRequest::query() {
   const bool names_id = route_ == "/v1/agent/service/" || route_.ends_with("/id/");
   const std::string_view id = consul::argument_of(route_, request_.path);
   for (const client::Record* record : keys.registry().under("")) {
-    if (names_id && (record->is_node() ? route_ == "/v1/agent/service/" : record->id != id)) continue;
+    if (names_id && (record->is_node() ? route_ == "/v1/agent/service/" : record->id != id))
+      continue;
     if (record->is_node() && route_ == "/v1/agent/services") continue;
     needed_.emplace(record->key);
     if (route_.starts_with("/v1/agent/service")) continue;
@@ -156,13 +157,16 @@ void LocalRequest::describe_agent() {
   const SavedState& state = parts_.registrations.state();
   const bool is_open = !parts_.publisher.outcome_of(parts_.registrations.keys().node_key());
   if (!parts_.publisher.has_node() && is_open && parts_.loop.now() < began_ + kPublishPatience) {
-    wait_id_ = parts_.registrations.waits().add({{std::string(kPublisherTopic)}}, [this] { serve(); });
+    wait_id_ =
+        parts_.registrations.waits().add({{std::string(kPublisherTopic)}}, [this] { serve(); });
     return timer_.once(kPublishPatience);
   }
   if (!has_permissions()) return;
   const std::string address = state.address.empty() ? "127.0.0.1" : state.address;
-  consul::Json self = consul::AgentDescription{state.node_name, state.node_id, parts_.datacenter(),
-                                               {address, 0, {}}, false}.self();
+  consul::Json self =
+      consul::AgentDescription{
+          state.node_name, state.node_id, parts_.datacenter(), {address, 0, {}}, false}
+          .self();
   self["Meta"] = parts_.files.node_meta;
   reply_json(consul::text_of(self));
 }

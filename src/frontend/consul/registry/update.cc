@@ -92,6 +92,8 @@ void Update::put_check(Draft& owner, std::string_view node, CheckDefinition chec
 void Update::attach_check(std::string_view own_node, CheckDefinition check) {
   if (check.service_id.empty()) {
     Draft& node = edit_.draft(layout_.node_key(own_node));
+    // It says that the checks are meant as in Consul.
+    node.stored.try_emplace("consul", Json::object());
     return put_check(node, own_node, std::move(check));
   }
   const auto owners = find(registry_.node(own_node), &Node::instances, check.service_id);
