@@ -263,21 +263,27 @@ class Pair:
 
 class Comparison(unittest.TestCase):
     def compare(self, seed):
+        """Returns the requests up to the first that differs, and its differences."""
         requests, played = Requests(seed), []
         with one_node() as ours, real_consul() as theirs:
             pair = Pair(ours, theirs)
             for _ in range(STEPS):
                 played.append(requests.draw())
                 if differences := list(pair.play(played[-1])):
-                    lines = [f"KVORUM_SEED={seed} KVORUM_SEEDS=1", *played, *differences]
-                    self.fail("\n".join(map(str, lines)))
+                    return played, differences
                 requests.sessions = len(pair.theirs.sessions) - 1
+        return played, []
 
     def test_replies_and_indexes_are_those_of_consul(self):
         first = int(os.environ.get("KVORUM_SEED", 1))
         for seed in range(first, first + int(os.environ.get("KVORUM_SEEDS", harness.sized(2, 12)))):
+            played, differences = self.compare(seed)
+            # Consul's agent also writes to the catalog at random times.
+            if differences and all(each.endswith("Consul's index rises") for each in differences):
+                played, differences = self.compare(seed)
             with self.subTest(seed=seed):
-                self.compare(seed)
+                lines = [f"KVORUM_SEED={seed} KVORUM_SEEDS=1", *played, *differences]
+                self.assertFalse(bool(differences), "\n".join(map(str, lines)))
 
     def test_registering_again_restarts_a_ttl_but_does_not_undo_its_end(self):
         body = {"Name": "web", "Check": {"TTL": "3s", "Status": "passing"}}

@@ -393,8 +393,8 @@ std::vector<CheckDefinition> Definitions::catalog_checks(const Fields& body) {
   std::vector<CheckDefinition> checks;
   std::vector<const Json*> objects = check_objects(body);
   // Of two with one id, that in Check counts.
-  std::ranges::stable_partition(
-      objects, [one = body.find("Check")](const Json* each) { return each != one; });
+  std::stable_partition(objects.begin(), objects.end(),
+                        [one = body.find("Check")](const Json* each) { return each != one; });
   for (const Json* object : objects) {
     const Fields fields(*object, error_);
     const std::string name = name_in(fields, "Name");
