@@ -36,7 +36,7 @@ function steps.hdel(key, name) return call('HDEL', key, name) end
 function steps.srem(key, name) return call('SREM', key, name) end
 
 local fence, seen, wanted = ARGV[1], ARGV[2], ARGV[3]
-if fence ~= '' and (not steps.unchanged(fence) or (seen ~= '' and not text(fence))) then
+if seen ~= 'unfenced' and (not steps.unchanged(fence) or (seen ~= '' and not text(fence))) then
   return {}
 end
 if wanted ~= seen then steps[wanted == '' and 'del' or 'set'](fence, '', wanted) end

@@ -40,8 +40,10 @@ struct Plan {
 };
 
 // The key that names the checker which may write. An empty value stands for a missing key.
-// An agent is the only checker of its records, and has no key.
 struct Fence {
+  // Both values of an agent, which is the only checker of its records.
+  static constexpr const char* kUnused = "unfenced";
+
   std::string key;
   std::string seen;
   std::string wanted;

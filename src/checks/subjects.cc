@@ -19,9 +19,8 @@ constexpr size_t kSurveyedAtOnce = 2000;
 
 Subjects::Subjects(client::Registry& registry, const Clock& clock, Probes* probes, Duty duty)
     : registry_(registry), clock_(clock), probes_(probes), duty_(std::move(duty)) {
-  if (!duty_.fence_token.empty()) {
-    fence_.key = fmt::format("{}{}_checker", registry.layout().prefix, client::kHealthFolder);
-  }
+  fence_.key = fmt::format("{}{}_checker", registry.layout().prefix, client::kHealthFolder);
+  if (!is_fenced()) fence_.seen = fence_.wanted = Fence::kUnused;
   registry_.observe(*this);
 }
 
@@ -31,7 +30,7 @@ void Subjects::clear() {
   due_.clear();
   touched_.clear();
   subjects_.clear();
-  fence_.seen.clear();
+  if (is_fenced()) fence_.seen.clear();
   is_loaded_ = false;
 }
 
@@ -78,7 +77,7 @@ Subject& Subjects::touch(const std::string& place, const std::vector<const Recor
 void Subjects::apply(const Change& change) {
   const auto& [key, element] = change.item;
   if (element) return;
-  if (!fence_.key.empty() && key == fence_.key) {
+  if (is_fenced() && key == fence_.key) {
     fence_.seen = change.kind == Change::Kind::kSet ? change.value : "";
     return;
   }
@@ -123,7 +122,8 @@ void Subjects::commit(bool loaded) {
     });
     next_place_.emplace();
     if (keeps_tidy()) next_state_.emplace();
-    if (const auto* fence = registry_.state_at(fence_.key)) fence_.seen = fence->value;
+    const client::StoredState* fence = registry_.state_at(fence_.key);
+    if (is_fenced() && fence != nullptr) fence_.seen = fence->value;
     return survey();
   }
   settle_touched();
@@ -183,7 +183,7 @@ void Subjects::settle_touched() {
     const bool has_probes = probes_ != nullptr && tracked.subject.has_probes();
     if (tracked.due == kNever && !has_probes) subjects_.erase(subjects_.find(entry->first));
   }
-  fence_.wanted = judged_ > 0 ? duty_.fence_token : "";
+  if (is_fenced()) fence_.wanted = judged_ > 0 ? duty_.fence_token : "";
 }
 
 // Writing

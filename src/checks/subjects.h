@@ -68,6 +68,7 @@ class Subjects final : private client::Registry::Observer, private Subject::Cont
   bool keeps_tidy() const override { return !duty_.agent_of; }
   void unschedule(Probe& probe) override;
 
+  bool is_fenced() const { return !duty_.fence_token.empty(); }
   bool has_judged_checks(const client::Record& record) const;
   std::optional<Subject::Name> name_of(std::string_view key) const;
   bool concerns(const std::string& place, const std::vector<const client::Record*>& records) const;

@@ -74,6 +74,18 @@ class Rivals(SitesCase):
         stale.kill()
         self.assert_yields(cluster, stale, production, b"production")
 
+    def test_the_heartbeats_of_a_member_are_no_client_writes(self):
+        cluster, production, stale = self.two_takeovers()
+        self.write_alone(production, "production")
+        agent = ["--consul.port", str(harness.free_port()), "--consul.agent_name", "own"]
+        stale.extra += [*agent, "--raft.advertise_client", f"192.0.2.1:{stale.port}"]
+        stale.start()
+        key = "services/_health/_nodes/own/serfHealth"
+        wait(lambda: 0 < reply(stale, "PTTL", key) < 9000, "the member has a node")
+        wait(lambda: reply(stale, "PTTL", key) > 9000, "it renews the node")
+        stale.kill()
+        self.assert_yields(cluster, stale, production, b"production")
+
     def register(self, node):
         self.checked_port = harness.free_port()
         checks = [{"id": "up", "tcp": True, "interval_ms": 1000}]

@@ -19,6 +19,8 @@ constexpr std::string_view kMarkAccepted = "writes accepted;";
 constexpr std::string_view kMarkYielded = "writes yielded ";
 // The first argument of the health checker's script (src/checks/README.md).
 constexpr std::string_view kCheckerFence = "_health/_checker";
+// The key that an agent renews, or sets last in its script (src/frontend/consul/agents/claims.h).
+constexpr std::string_view kHeartbeatState = "/serfHealth";
 
 // What is not known to be a node's own counts as a client's, because that stops no cluster.
 bool is_nodes_own(const command::BatchCommand& logged) {
@@ -33,8 +35,11 @@ bool is_nodes_own(const command::BatchCommand& logged) {
     return report && !report->wanted;
   }
   if (is("users")) return args[1] == "INITIAL";
-  return (is("eval") || is("evalsha")) && args.size() > 3 && args[2] == "0" &&
-         args[3].ends_with(kCheckerFence);
+  if (is("renew")) return args[1].ends_with(kHeartbeatState);
+  if ((!is("eval") && !is("evalsha")) || args.size() < 4) return false;
+  const bool ends_with_heartbeat =
+      args[args.size() - 4].ends_with(kHeartbeatState) && args[args.size() - 2] == "PX";
+  return ends_with_heartbeat || (args[2] == "0" && args[3].ends_with(kCheckerFence));
 }
 
 }  // namespace
