@@ -64,10 +64,11 @@ apt_get() {
 apt_install() {
   local path service package idle_services=()
   for service in redis-server etcd haproxy nsd nutcracker patroni pdns postgresql \
-    prometheus{,-redis-exporter}; do
+    prometheus{,-redis-exporter} rabbitmq-server; do
     package=" $service(-server)? "
     if [[ " $* " =~ $package ]]; then idle_services+=("$service"); fi
   done
+  if [[ " $* " == *" erlang-base "* ]]; then idle_services+=(epmd epmd.socket); fi
   path=$root/tools/no-services:/usr/sbin:/usr/bin:/sbin:/bin
   apt_get install -y --no-install-recommends "-oDPkg::Path=$path" "$@" || return
   # Some packages have an init script instead of a unit.

@@ -14,6 +14,7 @@ from network import Network, harness
 
 import agents
 import registrations
+from nodes import pairs
 
 REDIS_PORT = 6379
 CONSUL_PORT = 8500
@@ -77,6 +78,10 @@ class Api(agents.Agent):
 def redis(machine, *command):
     with machine.entered(), harness.Client(REDIS_PORT) as client:
         return client.call(*command)
+
+
+def raft_status(machine):
+    return pairs(redis(machine, "RAFT", "STATUS"))
 
 
 def resolve(machine, name):
@@ -163,10 +168,10 @@ class Datacenter(Network):
             self.boot(machine)
         eventually(lambda: len(Api(self.members[-1]).read("/v1/status/peers")), len(names))
 
-    def add_agent(self, name, *arguments, members=None):
+    def add_agent(self, name):
         machine = self.add(name)
-        nodes = ",".join(f"{each.address}:{REDIS_PORT}" for each in members or self.members)
-        self.arguments[machine] = ["agent", "--nodes", nodes, "--data-dir", "data", *arguments]
+        nodes = ",".join(f"{each.address}:{REDIS_PORT}" for each in self.members)
+        self.arguments[machine] = ["agent", "--nodes", nodes, "--data-dir", "data"]
         self.boot(machine)
         self.wait_alive(machine)
         return machine
@@ -197,12 +202,21 @@ class Datacenter(Network):
         def leading():
             for machine in self.members:
                 with contextlib.suppress(OSError):
-                    status = redis(machine, "RAFT", "STATUS")
-                    status = dict(zip(status[::2], status[1::2]))
-                    if status[b"role"] == b"leader" and int(status[b"lease_ms"]) > 0:
+                    status = raft_status(machine)
+                    if status["role"] == b"leader" and int(status["lease_ms"]) > 0:
                         return machine
 
         return harness.wait_until(leading, "a member leads", pause=0.1)
+
+    def make_leader(self, machine):
+        def leads():
+            leader = self.leader()
+            if leader is not machine:
+                with contextlib.suppress(harness.ReplyError):
+                    redis(leader, "RAFT", "TRANSFER", raft_status(machine)["node"])
+            return leader is machine
+
+        eventually(leads, True)
 
     @contextlib.contextmanager
     def leader_killed(self):

@@ -42,7 +42,7 @@ def enter_namespaces():
     """Starts this script again as the first process of new namespaces."""
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     if os.environ.get("KVORUM_OWN_MACHINES") != "1":
-        for name in ("ip", "nsenter", "unshare"):
+        for name in ("ip", "ss", "nsenter", "unshare"):
             harness.require_program(name)
         isolate = ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child"]
         if subprocess.call([*isolate, "ip", "link", "add", "type", "veth"]) != 0:
@@ -109,7 +109,7 @@ class Machine:
 
     def wrapped(self, command):
         spaces = [f"--target={self.holder.pid}", "--net", "--uts", "--mount"]
-        return ["nsenter", *spaces, f"--wd={self.folder}", *map(str, command)]
+        return ["nsenter", *spaces, "env", f"--chdir={self.folder}", *map(str, command)]
 
     def run(self, *command, **options):
         return run(*self.wrapped(command), **options)
