@@ -93,6 +93,21 @@ class Registering(Case):
         self.assertEqual(states(member), {"serfHealth": "passing", "disk": "critical"})
         self.assertEqual(list(agent.get("/v1/agent/checks").json), ["disk"])
 
+    def test_a_repeated_registration_restarts_a_ttl(self):
+        def deadline():
+            saved = json.loads((agent.folder / "data/kvorum-agent.json").read_text())
+            return saved["keys"]["services/_health/web/a/service:a"]["deadline"]
+
+        agent = self.agent(self.member()).start()
+        register(agent, "web", "a", Check=PASSING)
+        first = deadline()
+
+        def is_later():
+            register(agent, "web", "a", Check=PASSING)
+            return deadline() > first + 50
+
+        eventually(is_later, True)
+
     def test_it_repairs_the_clusters_copy(self):
         member = self.member()
         agent = self.agent(member).start()

@@ -55,16 +55,18 @@ void LocalKeys::remove(const std::string& key) {
   if (entries_.erase(key) > 0) apply({client::Change::Kind::kRemove, ++revision_, {key, {}}});
 }
 
-// command = "SET" key value ["PX" milliseconds] | "DEL" key
+// command = "SET" key value ["PX" milliseconds] | "RENEW" key value milliseconds | "DEL" key
 void LocalKeys::run(const consul::registry::Plan& plan, Monotonic now) {
-  for (const client::Request& command : plan.commands) {
-    if (command[0] != "SET") {
-      remove(command[1]);
-    } else if (command.size() == 3) {
-      set(command[1], {command[2]});
-    } else {
-      const std::chrono::milliseconds ttl(parse_number<uint64_t>(command[4]).value_or(0));
-      set(command[1], {command[2], now + ttl});
+  for (const auto* commands : {&plan.commands, &plan.restarts}) {
+    for (const client::Request& command : *commands) {
+      if (command[0] == "DEL") {
+        remove(command[1]);
+      } else if (command.size() == 3) {
+        set(command[1], {command[2]});
+      } else {
+        const std::chrono::milliseconds ttl(parse_number<uint64_t>(command.back()).value_or(0));
+        set(command[1], {command[2], now + ttl});
+      }
     }
   }
 }
