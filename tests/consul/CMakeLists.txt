@@ -20,10 +20,11 @@ kvorum_process_test(consul.sizes SCRIPT sizes_test.py SECONDS 10 LABELS consul l
   IN_CI_WITH address)
 kvorum_process_test(consul.metrics SCRIPT metrics_test.py LABELS consul IN_CI_WITH thread)
 kvorum_process_test(consul.import SCRIPT import_test.py LABELS consul)
-kvorum_process_test(consul.agent SCRIPT agent_test.py SECONDS 25 LABELS consul long
+kvorum_process_test(consul.agent SCRIPT agent_test.py SECONDS 55 LABELS consul long
   IN_CI_WITH address)
 
-kvorum_test(consul_departed_nodes_test SOURCES departed_nodes_test.cc DEPENDS kvorum_consul)
+kvorum_test(consul_nodes_test SOURCES departed_nodes_test.cc own_nodes_test.cc
+  DEPENDS kvorum_consul)
 kvorum_test(consul_remote_callers_test SOURCES remote_callers_test.cc DEPENDS kvorum_consul)
 kvorum_process_test(consul.registry SCRIPT registry_test.py LABELS consul IN_CI_WITH address thread)
 kvorum_process_test(consul.registry_failover SCRIPT registry_failover_test.py SECONDS 10

@@ -5,6 +5,7 @@ import base64
 import concurrent.futures
 import json
 import pathlib
+import shutil
 import socket
 import tempfile
 import unittest
@@ -45,8 +46,8 @@ class Case(unittest.TestCase):
         self.redis = lambda *command: self.enterContext(member.server.client()).call(*command)
         return member
 
-    def agent(self, member, *flags, **options):
-        flags = ("--advertise", "192.0.2.1", *flags)
+    def agent(self, member, *flags, address="192.0.2.1", **options):
+        flags = ("--advertise", address, *flags)
         return self.enterContext(AgentProcess([member.server.port], *flags, **options))
 
     def assert_refused(self, reply, status, words):
@@ -171,6 +172,35 @@ class Registering(Case):
         self.assert_refused(third.put(REGISTER, {"Name": "web"}), 500, "Another machine has")
         self.assertEqual(len(member.get(WEB).json), 2)
 
+    def test_a_machine_with_a_copy_of_the_folder_gets_a_node_of_its_own(self):
+        member = self.member()
+        first = self.agent(member, name=None).start()
+        register(first, "web", "a")
+        second = self.agent(member, name=None, address="192.0.2.2")
+        shutil.copytree(first.folder / "data", second.folder / "data")
+        second.start()
+
+        def hosts():
+            return [entry["Node"]["Address"] for entry in member.get(WEB + "?passing").json]
+
+        eventually(hosts, ["192.0.2.1", "192.0.2.2"])
+
+    def test_it_refuses_node_checks_that_the_cluster_has_no_room_for(self):
+        member = self.member()
+        agent = self.agent(member).start()
+        checks = [{"Name": f"c{n}", "Notes": "x" * 1000, **PASSING} for n in range(16)]
+        statuses = [agent.put("/v1/agent/check/register", check).status for check in checks]
+        self.assertEqual(set(statuses), {200, 400})
+        put(agent, "/v1/agent/maintenance?enable=true&reason=" + "y" * 4000)
+        eventually(lambda: len(member.get("/v1/health/node/m1").json), statuses.count(200) + 2)
+
+    def test_it_takes_the_id_in_consuls_folder(self):
+        agent = self.agent(self.member())
+        (agent.folder / "data").mkdir()
+        node_id = "0b7c3a52-1d4e-4f60-8a9b-c0d1e2f3a4b5"
+        (agent.folder / "data/node-id").write_text(node_id)
+        self.assertEqual(agent.start().get("/v1/agent/self").json["Config"]["NodeID"], node_id)
+
     def test_a_damaged_or_used_folder_is_refused(self):
         agent = self.agent(self.member()).start()
         running = agent.process
@@ -287,6 +317,50 @@ class Tokens(Case):
         harness.wait_until(lambda: "refuses to register" in self.local.log(), "it is refused")
         eventually(lambda: ids(self.port.get("/v1/health/service/db", token="admin")), ["b"])
         self.assertEqual(ids(self.port.get(WEB, token="admin")), ["a"])
+
+    def test_a_token_that_the_cluster_has_not_accepted_leaves_no_check_behind(self):
+        planted = {"Name": "web", "ID": "a", "Check": {"CheckID": "planted", "TTL": "1s"}}
+        self.assertEqual(self.local.put(REGISTER, planted, token="w" * 13_000).status, 403)
+        self.port.server.kill()
+        put(self.local, REGISTER, planted, token="db:p")
+        self.port.server.start()
+        harness.wait_until(lambda: "refuses to register" in self.local.log(), "it is refused")
+        register(self.local, "web", "a", "web:p")
+        self.assertEqual(self.local.get("/v1/agent/checks", token="admin").json, {})
+
+    def test_an_instance_follows_a_new_password_and_leaves_if_it_fails_without_one(self):
+        def state():
+            return admin.call("GET", "services/_health/web/a@m1/added")
+
+        admin = self.enterContext(self.port.server.client())
+        admin.call("AUTH", "admin")
+        admin.call("ACL", "SETUSER", "ops", "on", ">p", "~*", "+@all")
+        admin.call("ACL", "SETUSER", "m1", "~services/*@m1", "~services/_health/*@m1/*")
+        register(self.local, "web", "a", "web:p")
+        added = {"Name": "added", "ServiceID": "a", **PASSING}
+        put(self.local, "/v1/agent/check/register", added, token="ops:p")
+        admin.call("ACL", "DELUSER", "ops")
+        admin.call("ACL", "SETUSER", "web", "resetpass", ">new")
+        put(self.local, "/v1/agent/check/warn/added", token="web:new")
+        eventually(state, b"warning")
+        put(self.local, "/v1/agent/check/register", {**added, "TTL": "2s"}, token="web:new")
+        admin.call("ACL", "DELUSER", "web")
+        eventually(lambda: admin.call("KEYS", "*web*"), [])
+
+    def test_a_registration_without_a_token_follows_the_default_token(self):
+        def use_default(token):
+            tokens = {"acl": {"tokens": {"default": token}}}
+            (self.local.files / "default.json").write_text(json.dumps(tokens))
+            self.assertTrue(self.local.reload())
+
+        admin = self.enterContext(self.port.server.client())
+        admin.call("AUTH", "admin")
+        use_default("web:p")
+        register(self.local, "web", "a")
+        admin.call("ACL", "SETUSER", "web", "resetpass", ">new")
+        use_default("web:new")
+        admin.call("DEL", "services/web/a@m1")
+        eventually(lambda: admin.call("KEYS", "*web*"), [b"services/web/a@m1"])
 
     def test_it_stops_if_the_cluster_lacks_the_policy_of_its_files(self):
         self.local.kill()

@@ -68,5 +68,12 @@ TEST_F(Departed, OnlyAnAgentThatInsistsTakesTheNodeOfADeadMachine) {
   EXPECT_EQ(free_name_for(index, other), "web-192-0-2-2");
 }
 
+TEST_F(Departed, AnAgentLeavesTheNodeOfAStoppedMemberOnItsMachineAlone) {
+  beat({"web", "member", "192.0.2.1", 6379});
+  lapse("web");
+  EXPECT_FALSE(may_claim(index, {"web", "agent", "192.0.2.1"}));
+  EXPECT_TRUE(may_claim(index, {"web", "next member", "192.0.2.1", 6379}));
+}
+
 }  // namespace
 }  // namespace kvorum::consul::agents

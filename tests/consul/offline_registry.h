@@ -27,9 +27,11 @@ struct OfflineRegistry {
     http.query = url.substr(std::min(http.path.size() + 1, url.size()));
     http.body = body;
     const Result<Request> request = Request::parse(std::move(http));
+    Caller from = caller(host);
+    from.has_sessions = [this](const Record& record) { return record.id == id_with_sessions; };
     for (const std::string_view path : update_paths()) {
       if (!request || !request->path.starts_with(path)) continue;
-      auto plan = plan_update(path, caller(host), *request);
+      auto plan = plan_update(path, from, *request);
       if (plan) run(*plan);
       return plan;
     }
@@ -50,6 +52,7 @@ struct OfflineRegistry {
   client::Registry index{{config.services.prefix, InstanceRule::kAuto, config.consul.node_name}};
   Rights rights{.reads_all = true, .may_write = [](std::string_view) { return true; }};
   std::map<std::string, Machine> machines;  // by the host of a caller
+  std::string id_with_sessions;
   uint64_t revision = 0;
 };
 

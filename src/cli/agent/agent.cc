@@ -104,7 +104,6 @@ Status Agent::start() {
     registrations_.rename(files_.node_name);
   }
   if (Status applied = apply(files_); !applied) return applied;
-  if (Status saved = registrations_.save(); !saved) return saved;
   for (const net::Address& address : files_.http_addresses) {
     if (Status opened = api_.listen(address); !opened) return opened;
     log_info("Consul's API at {}{}", address.is_unix() ? "" : "http://", address.text());

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "cli/agent/file_definitions.h"
 #include "cli/agent/local_request.h"
 #include "frontend/consul/replies.h"
 #include "frontend/http/cross_site.h"
@@ -89,7 +88,7 @@ void ApiConnection::on_request(net::HttpRequest http) {
   if (is_foreign && !(request->token.given && parts_.permissions.refusal_of({}))) {
     return refuse(403, "Unknown host name: add it to the agent's --hosts, or use an IP address");
   }
-  if (!request->token.given) request->token = token_in(parts_.files.tokens.default_token);
+  if (!request->token.given) request->token = parts_.registrations.default_token;
   if (parts_.is_unguarded()) {
     return refuse(500, "No known Consul servers: the cluster has not confirmed the deny policy");
   }

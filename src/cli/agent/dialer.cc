@@ -22,7 +22,18 @@ bool Dialer::Results::drain() {
 bool Dialer::drain() {
   std::vector<std::string> all;
   if (!requests_.drain(all)) return false;
-  for (const std::string& avoided : all) results_.mailbox.post(connect(avoided));
+  for (const std::string& avoided : all) {
+    results_.mailbox.post(connect(avoided).map_error([](Error why) {
+      const auto has = [&](const char* words) {
+        return why.message.find(words) != std::string::npos;
+      };
+      if (has("malformed reply") || has("no reply in time")) {
+        why.message +=
+            ". Check that --nodes has client ports, such as 6379, and whether they need --tls";
+      }
+      return why;
+    }));
+  }
   return true;
 }
 
@@ -44,7 +55,7 @@ Result<Dialed> Dialer::connect(const std::string& avoided) {
     const std::string& message = reply.error().message;
     const bool is_old = message.starts_with("ERR unknown subcommand");
     if (!message.starts_with(member)) failures += member + ": ";
-    failures.append(is_old ? "upgrade it to version 1.1" : message).append("; ");
+    failures.append(is_old ? "it serves no agents yet; upgrade it" : message).append("; ");
     remote_.disconnect();
   }
   failures.resize(failures.size() - 2);

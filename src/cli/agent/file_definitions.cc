@@ -86,16 +86,18 @@ Status register_files(const AgentFiles& files, Registrations& registrations,
   }
 
   settings.scripts = scripts;
-  remove_former(keys, [&](const Plan& plan) { registrations.run(plan, std::nullopt); });
-  // Without a token, an instance is published with the agent's own login.
+  registrations.default_token = token_in(files.tokens.default_token);
+  remove_former(keys, [&](const Plan& plan) { registrations.run(plan); });
   for (const auto& [id, instance] : node.instances) {
-    registrations.state().tokens.erase(std::string(instance->key));
-    registrations.on_change(std::string(instance->key));
+    registrations.remove_unconfirmed(std::string(instance->key), std::nullopt);
   }
   Status done = register_all(files, keys, scripts, [&](const Plan& plan, const auto& definition) {
     const std::string& token =
         definition.token.empty() ? files.tokens.registration : definition.token;
-    registrations.run(plan, token.empty() ? std::nullopt : std::optional(token_in(token)));
+    registrations.run(plan);
+    if (plan.registered.empty()) return;
+    registrations.set_token(plan.registered,
+                            token.empty() ? std::nullopt : std::optional(token_in(token)));
   });
   registrations.state().file_services = ids_in(node.instances);
   registrations.state().file_checks = ids_in(node.check_owners);

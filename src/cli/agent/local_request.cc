@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/agent/published_form.h"
 #include "frontend/consul/agent_description.h"
 #include "frontend/consul/agents/protocol.h"
 #include "frontend/consul/registry/queries.h"
@@ -29,6 +30,24 @@ std::string_view longest_route(const std::vector<std::string_view>& routes, std:
     if (consul::is_route_of(route, path) && route.size() > longest.size()) longest = route;
   }
   return longest;
+}
+
+// All checks of the node must fit into one key of the cluster, with its identity and maintenance.
+bool fits_node(const consul::registry::Plan& plan, LocalKeys& keys,
+               const std::map<std::string, std::string>& meta) {
+  constexpr size_t kSpareBytes = 2560;
+  const std::string key = keys.node_key();
+  const client::Record* before = keys.registry().string_at(key);
+  return std::ranges::none_of(plan.commands, [&](const client::Request& command) {
+    if (command[0] != "SET" || command[1] != key) return false;
+    if (before != nullptr && command[2].size() <= before->value.size()) return false;
+    consul::Json body{{"Meta", meta}};
+    const auto node = client::Record::parse(keys.registry().layout(),
+                                            {key, LocalKeys::kPrefix.size(), command[2]});
+    if (node != nullptr) describe_node(*node, body);
+    body.erase("States");
+    return consul::text_of(body).size() + kSpareBytes > client::kInstanceBytesMax;
+  });
 }
 
 }  // namespace
@@ -188,8 +207,23 @@ void LocalRequest::update() {
     if (!reports) keys.insert(key);
   }
   if (!may_write(keys)) return;
-  const bool registers = route_.ends_with("/register");
-  parts_.registrations.run(*plan, registers ? std::optional(request_.token) : std::nullopt);
+  Registrations& registrations = parts_.registrations;
+  if (const std::string& key = plan->registered; !key.empty()) {
+    const auto is_removed = [&](const std::string& each) {
+      return registrations.remove_unconfirmed(each, request_.token);
+    };
+    if (std::ranges::any_of(keys, is_removed)) return serve();
+    if (parts_.permissions.known_rights_to(request_.token, key)) {
+      registrations.state().unconfirmed.erase(key);
+    } else if (!registrations.keys().entries().contains(key)) {
+      registrations.state().unconfirmed.insert(key);
+    }
+  }
+  if (!fits_node(*plan, registrations.keys(), parts_.files.node_meta)) {
+    return refuse(400, "The checks of this node need too many bytes; shorten their notes");
+  }
+  registrations.run(*plan);
+  if (!plan->registered.empty()) registrations.set_token(plan->registered, request_.token);
   for (const std::string& key : keys) written_.insert(record_key_of(key));
   if (reports || keys.empty()) return confirm_if_published();
   parts_.registrations.save_soon([weak = weak_from_this()](const Status& saved) {
@@ -201,12 +235,26 @@ void LocalRequest::update() {
   });
 }
 
+// After a change of password, the next report of a check repairs its instance.
+bool LocalRequest::lends_token(const std::string& key) {
+  Registrations& registrations = parts_.registrations;
+  const unsigned rights = parts_.permissions.known_rights_to(request_.token, key).value_or(0);
+  if ((rights & kMayWrite) == 0 || key == registrations.keys().node_key() ||
+      registrations.token_of(key) == request_.token || !parts_.publisher.has_node() ||
+      registrations.state().unconfirmed.contains(key)) {
+    return false;
+  }
+  registrations.set_token(key, request_.token);
+  return true;
+}
+
 // So a program that reads the catalog afterwards finds its own write.
 void LocalRequest::confirm_if_published() {
   consul::Waits& waits = parts_.registrations.waits();
   waits.remove(std::exchange(wait_id_, 0));
   for (const std::string& key : written_) {
-    const std::optional<std::string> refusal = parts_.publisher.outcome_of(key);
+    std::optional<std::string> refusal = parts_.publisher.outcome_of(key);
+    if (refusal && !refusal->empty() && lends_token(key)) refusal.reset();
     if (refusal && refusal->empty()) continue;
     if (refusal) {
       return refuse(500, "The agent has the change, but the cluster refuses it: " + *refusal);

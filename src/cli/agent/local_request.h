@@ -37,6 +37,7 @@ class LocalRequest final : public consul::Replier,
   void describe_agent();
   void update();
   void control();
+  bool lends_token(const std::string& key);
   void confirm_if_published();
 
   Parts& parts_;

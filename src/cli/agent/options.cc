@@ -30,7 +30,6 @@ Status read_addresses(std::string_view flag, std::string_view list, bool allows_
 }  // namespace
 
 void AgentOptions::add_to(Flags& flags) {
-  client.nodes.clear();
   client.add_to(flags);
   flags.add("--config-dir", &config_folders, "Folder with Consul's .json and .hcl files");
   flags.add("--config-file", &config_files, "One such file; these are read after the folders");
@@ -62,6 +61,9 @@ Result<AgentFiles> AgentOptions::load_files() const {
     if (!net::resolve({advertise, 0, {}}, true) && !client::is_plain_name(advertise)) {
       return fail("--advertise: write an IP address or a host name, without a port");
     }
+    if (advertise == "0.0.0.0" || advertise == "::") {
+      return fail("--advertise: write the address at which other machines reach this one");
+    }
     files->advertise_address = advertise;
   }
   files->enables_scripts |= enables_scripts;
@@ -75,13 +77,13 @@ Result<AgentFiles> AgentOptions::load_files() const {
 Result<client::Remote> AgentOptions::make_client(const AgentFiles& files) const {
   ClientOptions options = client;
   if (options.db != 0) return fail("--db: the registry is in database 0; remove the flag");
-  if (options.nodes.empty()) {
+  if (options.nodes == ClientOptions().nodes && !files.join_hosts.empty()) {
+    options.nodes.clear();
     for (const std::string& host : files.join_hosts) {
       if (!options.nodes.empty()) options.nodes += ',';
       options.nodes += net::Address{host, kClientPort, {}}.text();
     }
   }
-  if (options.nodes.empty()) return fail("name the members with --nodes, such as 10.0.0.1:6379");
   options.tls.enabled |= files.requires_tls_to_servers;
   if (options.tls.in_use() && options.tls.ca_file.empty()) options.tls.ca_file = files.ca_file;
   const std::string& token =

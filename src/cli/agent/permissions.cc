@@ -49,8 +49,8 @@ std::shared_ptr<Cluster::Call> Permissions::ask(const consul::Token& token,
                         .reply_timeout = kAskPatience,
                         .patience = kAskPatience},
                        [this, token, paths, then = std::move(done)](const Reply& reply) {
-                         const bool is_answer =
-                             reply.head.status == 200 || reply.head.status == 403;
+                         // Status 429 says nothing about the token.
+                         const bool is_answer = reply.is_verdict() && reply.head.status != 429;
                          if (is_answer) take(token, paths, reply);
                          then(is_answer);
                        });
@@ -60,7 +60,7 @@ void Permissions::take(const consul::Token& token, const std::vector<std::string
                        const Reply& reply) {
   Known& known = known_[token];
   known.at = loop_.now();
-  known.refusal = reply.head.status == 403 ? std::optional(reply.body) : std::nullopt;
+  known.refusal = reply.head.status != 200 ? std::optional(reply.body) : std::nullopt;
   if (known.refusal) known.paths.clear();
   forget_oldest(known);
   const consul::Json list = consul::parse_json(reply.body).value_or(consul::Json());
@@ -103,10 +103,9 @@ std::optional<unsigned> Permissions::rights_to(const consul::Token& token,
   if (const std::optional<unsigned> known = known_rights_to(token, key)) return known;
   const SavedState& state = registrations_.state();
   const std::string record = record_key_of(key);
-  const auto owner = state.tokens.find(record);
-  const bool is_own = owner != state.tokens.end()
-                          ? owner->second == token
-                          : record != keys.node_key() && !keys.entries().contains(record);
+  const std::optional<consul::Token> owner = registrations_.token_of(record);
+  const bool is_own =
+      owner ? *owner == token : record != keys.node_key() && !keys.entries().contains(record);
   if (is_own || (!token.given && state.is_cluster_open == true)) return kMayRead | kMayWrite;
   return std::nullopt;
 }

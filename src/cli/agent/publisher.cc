@@ -38,6 +38,8 @@ Publisher::Publisher(net::EventLoop& loop, Cluster& cluster, Registrations& regi
 void Publisher::configure(NodeSettings settings) {
   settings_ = std::move(settings);
   note_change(registrations_.keys().node_key());
+  // A token that was refused may have been replaced.
+  for (const std::string& key : unpublished_) items_.at(key).retry_at = {};
 }
 
 // Instances
@@ -63,6 +65,7 @@ void Publisher::note_change(const std::string& key) {
   item.is_published = false;
   item.changed_at = ++changes_;
   item.retry_at = {};
+  if (!item.call) item.withdraws = false;
   unpublished_.insert(key);
   publish_timer_.once({});
 }
@@ -94,15 +97,15 @@ void Publisher::publish_due() {
 
 // The agent's login only stands in for a caller's token to remove an instance.
 void Publisher::publish(const std::string& key, Item& item) {
-  const auto& tokens = registrations_.state().tokens;
-  const auto own = tokens.find(key);
-  const bool has_own = own != tokens.end() && (item.wanted || item.refusal.empty());
+  const std::optional<consul::Token> own = registrations_.token_of(key);
+  const bool has_own = own && !item.withdraws && (item.wanted || item.refusal.empty());
   Json body;
   describe(key, body);
+  if (item.withdraws) body.erase("Value");
   ++publishing_;
   item.call = cluster_.call(
       {.target = std::string(consul::agents::kPublishPath),
-       .token = has_own ? own->second : settings_.token,
+       .token = has_own ? own : settings_.token,
        .body = [text = consul::text_of(body)] { return text; }},
       [this, key, at = item.changed_at](const Reply& reply) { on_published(key, at, reply); });
 }
@@ -113,10 +116,19 @@ void Publisher::on_published(const std::string& key, uint64_t changed_at, const 
   Item& item = items_.at(key);
   item.call.reset();
   const bool is_current = std::exchange(item.changed_at, ++changes_) == changed_at;
+  const bool has_withdrawn = std::exchange(item.withdraws, false);
   if (!is_current) return;
+  if (has_withdrawn) {
+    item.retry_at = loop_.now() + kPauseAfterRefusal;
+    return;
+  }
   if (reply.head.status != 200) {
     const bool is_refusal = reply.is_verdict() || reply.body.starts_with("NOSPACE");
-    const bool tries_own_login = !item.wanted && item.refusal.empty();
+    // An instance must not stay healthy in the cluster because its token no longer works.
+    const client::Record* record = registrations_.keys().registry().string_at(key);
+    item.withdraws = is_refusal && item.wanted && record != nullptr &&
+                     record->own_health == client::Health::kCritical;
+    const bool tries_own_login = item.withdraws || (!item.wanted && item.refusal.empty());
     item.retry_at =
         loop_.now() + (is_refusal && !tries_own_login ? kPauseAfterRefusal : kPauseAfterFailure);
     if (is_refusal && std::exchange(item.refusal, reply.body) != reply.body) {
@@ -128,6 +140,7 @@ void Publisher::on_published(const std::string& key, uint64_t changed_at, const 
   item.is_published = true;
   item.refusal.clear();
   unpublished_.erase(key);
+  if (registrations_.state().unconfirmed.erase(key) > 0) registrations_.save_soon();
   on_progress();
 }
 
@@ -172,6 +185,7 @@ std::string Publisher::heartbeat_body() {
   for (const auto& [key, item] : items_) digest += item.wanted.value_or(0);
   Json body{{"Node", state.node_name}, {"ID", state.node_id},  {"Address", address},
             {"Digest", digest},        {"IsKnown", has_node_}, {"Insists", settings_.insists}};
+  body["FormerAddress"] = claimed_address_;
   if (!settings_.meta.empty()) body["Meta"] = settings_.meta;
   LocalKeys& keys = registrations_.keys();
   if (const client::Record* node = keys.registry().string_at(keys.node_key())) {
@@ -190,6 +204,7 @@ void Publisher::on_beaten(const Reply& reply) {
   if (reply.head.status != 200 || fields.text("Node").empty()) {
     // Its instances must not be published on another machine's node.
     if (reply.head.status == 409) has_node_ = false;
+    if (reply.body.starts_with(consul::agents::kTwinWords)) part_from_twin();
     report(reply.body.empty() ? "the member has sent an empty reply" : reply.body);
     beat_timer_.once(reply.is_verdict() ? consul::agents::kHeartbeatPeriod : kPauseAfterFailure);
     return on_progress();
@@ -205,8 +220,26 @@ void Publisher::on_beaten(const Reply& reply) {
   on_progress();
 }
 
+// If the node was only this agent's at an earlier address, it fails soon.
+void Publisher::part_from_twin() {
+  if (!twin_since_) twin_since_ = loop_.now();
+  if (loop_.now() - *twin_since_ <
+      consul::agents::kHeartbeatTtl + consul::agents::kHeartbeatPeriod) {
+    return;
+  }
+  log_warning(
+      "another machine runs with a copy of this agent's folder, so this one takes a new id");
+  twin_since_.reset();
+  SavedState& state = registrations_.state();
+  state.node_id = consul::agents::node_id_of(state.node_id + state.address);
+  registrations_.rename(settings_.insists ? std::string(state.node_name)
+                                          : consul::agents::machine_host_name());
+}
+
 void Publisher::take_node(const Fields& reply) {
   SavedState& state = registrations_.state();
+  claimed_address_ = state.address;
+  twin_since_.reset();
   if (const std::string name = reply.text("Node"); name != state.node_name) {
     log_warning("another machine has the node name {}, so this one is {}", state.node_name, name);
     registrations_.rename(name);
@@ -247,7 +280,10 @@ void Publisher::compare(const Json* instances) {
     item.is_published = instances == nullptr || matches;
     item.is_published ? void(unpublished_.erase(key)) : void(unpublished_.insert(key));
     const bool is_gone = item.is_published && !item.wanted && !on_left_;
-    if (is_gone && registrations_.state().tokens.erase(key) > 0) registrations_.save_soon();
+    SavedState& state = registrations_.state();
+    if (is_gone && state.tokens.erase(key) + state.unconfirmed.erase(key) > 0) {
+      registrations_.save_soon();
+    }
     each = is_gone ? items_.erase(each) : std::next(each);
   }
 }

@@ -44,6 +44,7 @@ class Publisher {
   struct Item {
     std::optional<uint64_t> wanted;  // the fingerprint; nothing if it is to be removed
     bool is_published = false;
+    bool withdraws = false;   // its next request removes it, although it is wanted
     uint64_t changed_at = 0;  // in `changes_`
     Monotonic retry_at{0};
     std::string refusal{};
@@ -59,6 +60,7 @@ class Publisher {
   void beat();
   std::string heartbeat_body();
   void on_beaten(const Reply& reply);
+  void part_from_twin();
   void take_node(const consul::Fields& reply);
   void compare(const consul::Json* instances);
   void report(const std::string& problem);
@@ -76,6 +78,8 @@ class Publisher {
   uint64_t beat_began_at_ = 0;  // in `changes_`
   uint64_t node_published_at_ = 0;
   bool has_node_ = false;
+  std::string claimed_address_;  // by this process
+  std::optional<Monotonic> twin_since_;
   std::optional<std::string> problem_;  // of the last heartbeat; empty if it has worked
   std::string reported_;
   Monotonic reported_at_{0};

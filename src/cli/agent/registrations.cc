@@ -75,18 +75,37 @@ void Registrations::rename(const std::string& node) {
   save_soon();
 }
 
-void Registrations::run(const consul::registry::Plan& plan,
-                        const std::optional<consul::Token>& token) {
+void Registrations::run(const consul::registry::Plan& plan) {
   keys().run(plan, loop_.now());
-  for (const auto& [key, value] : plan.expected) {
-    const client::Record* record = keys().registry().string_at(key);
-    if (token && record != nullptr && record->is_instance() && state_.tokens[key] != *token) {
-      state_.tokens[key] = *token;
-      changed_.insert(key);
-    }
-  }
   if (!plan.commands.empty()) save_within(kSaveOfRenewal);
   commit();
+}
+
+std::optional<consul::Token> Registrations::token_of(std::string_view key) const {
+  const auto known = state_.tokens.find(key);
+  if (known == state_.tokens.end()) return std::nullopt;
+  return known->second.given ? known->second : default_token;
+}
+
+void Registrations::set_token(const std::string& key, std::optional<consul::Token> token) {
+  if (token_of(key) == token) return;
+  state_.tokens.erase(key);
+  if (token) state_.tokens[key] = token == default_token ? consul::Token() : std::move(*token);
+  changed_.insert(key);
+  commit();
+}
+
+bool Registrations::remove_unconfirmed(const std::string& key,
+                                       const std::optional<consul::Token>& token) {
+  const client::Record* record = keys().registry().string_at(key);
+  if (record == nullptr || !state_.unconfirmed.contains(key) || token_of(key) == token) {
+    return false;
+  }
+  consul::registry::Edit edit(keys().registry());
+  edit.remove(*record);
+  state_.unconfirmed.erase(key);
+  run(edit.finish().value_or(consul::registry::Plan()));
+  return true;
 }
 
 void Registrations::commit() {

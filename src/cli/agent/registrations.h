@@ -29,8 +29,13 @@ class Registrations {
   // Without the keys. Call save_soon() after a change.
   SavedState& state() { return state_; }
 
-  // The instances that the plan writes are published with `token` from now on, if it is given.
-  void run(const consul::registry::Plan& plan, const std::optional<consul::Token>& token);
+  void run(const consul::registry::Plan& plan);
+  // With which an instance is published. Nothing: the agent's login.
+  std::optional<consul::Token> token_of(std::string_view key) const;
+  void set_token(const std::string& key, std::optional<consul::Token> token);
+  // Removes the instance if it is unconfirmed and has another token, so that nobody inherits its
+  // checks. Returns whether it has.
+  bool remove_unconfirmed(const std::string& key, const std::optional<consul::Token>& token);
   void rename(const std::string& node);
   // Wakes, in a later turn, those among waits() that wait for the topic.
   void wake(std::string_view topic);
@@ -40,6 +45,8 @@ class Registrations {
   void save_soon(Saved done = {});
   Status save();
 
+  // For callers without a token. Their registrations follow it when it changes.
+  consul::Token default_token;
   // Gets the key of a record whose value or states have changed.
   std::function<void(const std::string& key)> on_change = [](const std::string&) {};
 

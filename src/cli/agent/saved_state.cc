@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <iomanip>
 #include <iterator>
 
 #include "base/replace_file.h"
@@ -39,6 +40,7 @@ Result<SavedState> parse_state(std::string_view text) {
   state.address = fields.text("Address");
   state.datacenter = fields.text("Datacenter");
   if (fields.find("IsClusterOpen") != nullptr) state.is_cluster_open = fields.flag("IsClusterOpen");
+  for (const std::string& key : fields.texts("Unconfirmed")) state.unconfirmed.insert(key);
   for (const std::string& id : fields.texts("FileServices")) state.file_services.insert(id);
   for (const std::string& id : fields.texts("FileChecks")) state.file_checks.insert(id);
   const auto for_each_in = [&](const char* name, const auto& visit) {
@@ -59,6 +61,15 @@ Result<SavedState> parse_state(std::string_view text) {
   });
   if (!error.empty()) return fail("a member has the wrong type");
   return state;
+}
+
+// In a folder of Consul's agent, the node keeps its id.
+SavedState first_state(const std::filesystem::path& folder) {
+  constexpr size_t kUuidBytes = 36;
+  SavedState state;
+  std::ifstream(folder / "node-id") >> std::setw(kUuidBytes + 1) >> state.node_id;
+  const bool is_uuid = state.node_id.size() == kUuidBytes && client::is_plain_name(state.node_id);
+  return is_uuid ? state : SavedState();
 }
 
 }  // namespace
@@ -82,7 +93,7 @@ Result<StateFolder> StateFolder::open(const std::string& folder) {
 
 Result<SavedState> StateFolder::load() const {
   std::ifstream file(file_, std::ios::binary);
-  if (!file && errno == ENOENT) return SavedState();
+  if (!file && errno == ENOENT) return first_state(std::filesystem::path(file_).parent_path());
   if (!file || std::filesystem::is_directory(file_)) {
     return fail("cannot read {}: {}", file_, net::errno_text(file ? EISDIR : errno));
   }
@@ -93,18 +104,34 @@ Result<SavedState> StateFolder::load() const {
 }
 
 Status StateFolder::save(const SavedState& state) const {
-  Json json{{"format", kStateFormat},          {"node_id", state.node_id},
-            {"node_name", state.node_name},    {"address", state.address},
-            {"datacenter", state.datacenter},  {"file_services", state.file_services},
+  Json json{{"format", kStateFormat},
+            {"node_id", state.node_id},
+            {"node_name", state.node_name},
+            {"address", state.address},
+            {"datacenter", state.datacenter},
+            {"unconfirmed", state.unconfirmed},
+            {"file_services", state.file_services},
             {"file_checks", state.file_checks}};
   if (state.is_cluster_open) json["is_cluster_open"] = *state.is_cluster_open;
+  // A tree of all keys would take several times their memory.
+  std::string text = consul::text_of(json);
+  text.back() = ',';
+  const auto begin_member = [&text](std::string_view key) {
+    if (!text.ends_with('{')) text += ',';
+    consul::append_quoted(text, key);
+  };
+  text += R"("keys":{)";
   for (const auto& [key, entry] : state.keys) {
-    json["keys"][key] = {{"value", entry.value}, {"deadline", entry.deadline}};
+    begin_member(key);
+    consul::append_quoted(text.append(R"(:{"value":)"), entry.value);
+    text += fmt::format(R"(,"deadline":{}}})", entry.deadline);
   }
+  text += R"(},"tokens":{)";
   for (const auto& [key, token] : state.tokens) {
-    json["tokens"][key]["authorization"] = text_of(token);
+    begin_member(key);
+    text += fmt::format(R"(:{{"authorization":"{}"}})", text_of(token));
   }
-  return replace_file(file_, consul::text_of(json) + "\n");
+  return replace_file(file_, text += "}}\n");
 }
 
 }  // namespace kvorum::cli::agent

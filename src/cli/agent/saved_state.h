@@ -30,6 +30,8 @@ struct SavedState {
   // The token with which each instance is published, by its key. It stays until the instance has
   // been removed from the cluster.
   client::ByName<consul::Token> tokens;
+  // The instances that were registered without the cluster, whose tokens it has not accepted yet.
+  std::set<std::string> unconfirmed;
   // The ids that come from the agent's files.
   std::set<std::string> file_services;
   std::set<std::string> file_checks;

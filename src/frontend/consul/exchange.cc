@@ -148,8 +148,8 @@ bool Exchange::take_place() {
 }
 
 bool Exchange::find_machine() {
-  if (route_->machine == Route::Use::kNone) return true;
-  machine_ = context_.machines->find(endpoints(), route_->machine == Route::Use::kRegisters,
+  if (route_->machine == MachineUse::kNone) return true;
+  machine_ = context_.machines->find(endpoints(), route_->machine,
                                      while_open([this](const auto&) { start_over(); }));
   return machine_.has_value();
 }

@@ -1,10 +1,19 @@
 // Machine: where a caller of the agent's routes runs.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
 namespace kvorum::consul {
+
+// What a route does with its caller's machine.
+enum class MachineUse : uint8_t {
+  kNone,
+  kLooks,
+  kDependsOnAgent,  // the node of its agent, if it has one, must be alive
+  kRegisters,       // its node must also have its final name
+};
 
 struct Machine {
   // New registrations go to this node.

@@ -12,6 +12,7 @@
 #include "config/config.h"
 #include "frontend/consul/backend.h"
 #include "frontend/consul/counters.h"
+#include "frontend/consul/machine.h"
 #include "frontend/consul/waits.h"
 
 namespace kvorum::consul {
@@ -45,9 +46,7 @@ struct Route {
   std::function<void(Exchange&)> serve;
   bool filters = false;  // otherwise ?filter is refused
   std::optional<Bypass> bypass{};
-  // Whether it uses Exchange::machine(), and whether it registers something there.
-  enum class Use : uint8_t { kNone, kLooks, kRegisters };
-  Use machine = Use::kNone;
+  MachineUse machine = MachineUse::kNone;
   bool fails_without_leader = false;  // at once, so that the client can try another member
 };
 
@@ -62,6 +61,8 @@ struct Context {
   // These are set before the loop runs.
   client::Mirror* mirror = nullptr;
   agents::Machines* machines = nullptr;
+  // Whether a session depends on a check of the record.
+  std::function<bool(const client::Record&)> has_sessions{};
   std::vector<Route> routes{};
 };
 

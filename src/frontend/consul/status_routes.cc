@@ -24,7 +24,7 @@ Json voter_addresses(const Context& context) {
   return all;
 }
 
-Json all_members(const Context& context, const Rights& rights) {
+Json all_members(const Context& context, const Rights& rights, bool only_servers) {
   const Config::Consul& options = context.config.consul;
   client::ByName<std::string_view> names;
   for (const auto& [name, server] : context.registry.servers()) {
@@ -44,6 +44,7 @@ Json all_members(const Context& context, const Rights& rights) {
     if (const auto named = names.find(one.id); named != names.end()) one.name = named->second;
     all.push_back(one.member());
   }
+  if (only_servers) return all;
   for (const auto& [name, node] : context.registry.nodes()) {
     if (!node.has_agent() || node.record->port != 0 || !rights.may_read(node.record->key)) continue;
     all.push_back(AgentDescription{name,
@@ -89,9 +90,10 @@ std::vector<Route> status_routes(Context& context) {
   Route self{"GET", "/v1/agent/self", Route::Kind::kLocal, [&context](Exchange& exchange) {
                exchange.reply_json(text_of(agent_description(context, exchange.machine())));
              }};
-  self.machine = Route::Use::kLooks;
+  self.machine = MachineUse::kLooks;
   const auto list_members = [&context](Exchange& exchange) {
-    exchange.reply_json(text_of(all_members(context, exchange.rights())));
+    exchange.reply_json(
+        text_of(all_members(context, exchange.rights(), exchange.request().has("wan"))));
   };
   return {route("/v1/status/leader", Route::Kind::kOpen, leader_address),
           route("/v1/status/peers", Route::Kind::kOpen, voter_addresses),

@@ -18,6 +18,8 @@ constexpr std::pair<std::string_view, std::string_view> kUnsupportedPaths[] = {
     {"/v1/agent/join", kNoGossip},
     {"/v1/agent/leave", kNoGossip},
     {"/v1/agent/metrics", "telemetry; read /metrics on http.port"},
+    {"/v1/agent/monitor", "streaming of logs; read the log of the agent or member"},
+    {"/v1/agent/reload", "reload on a member; only kvorum agent reads Consul's files"},
     {"/v1/agent/token", kNoAcls},
     {"/v1/catalog/connect", kNoMesh},
     {"/v1/catalog/gateway-services", kNoMesh},

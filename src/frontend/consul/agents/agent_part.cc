@@ -130,7 +130,7 @@ void AgentPart::heartbeat(Exchange& exchange) const {
   }
   if (body.is_refused()) return;
   if (!context_.backend.has_agents()) {
-    return exchange.refuse(503, "Agents need all members at version 1.1; finish the upgrade");
+    return exchange.refuse(503, "Agents need feature level 11; finish the upgrade of the cluster");
   }
   const std::optional<std::string> name = free_name_for(registry_, claim);
   if (!name || (claim.insists && *name != claim.name)) {
@@ -139,6 +139,12 @@ void AgentPart::heartbeat(Exchange& exchange) const {
                                             claim.name));
   }
   claim.name = *name;
+  // Two machines have one id if the folder of an agent was copied.
+  const client::RegistryNode* node = registry_.node(claim.name);
+  if (node != nullptr && is_alive(*node) && node->address() != claim.address &&
+      node->address() != fields.text("FormerAddress")) {
+    return exchange.refuse(409, fmt::format("{} runs at {}", kTwinWords, node->address()));
+  }
   registry::Edit edit(registry_);
   registry::Draft& draft = edit.draft(layout_.node_key(claim.name));
   take_checks(fields.find("Checks"), fields, draft);
@@ -147,6 +153,12 @@ void AgentPart::heartbeat(Exchange& exchange) const {
   draft_claim(edit, layout_, claim);
   if (body.is_refused()) return;
   Result<registry::Plan> plan = plan_heartbeat(edit, registry_, claim.name);
+  // The node's sessions must not end because its checks do not fit.
+  if (!plan && node != nullptr && is_alive(*node)) {
+    return exchange.call(
+        {renewal_of(layout_, claim.name)},
+        [&exchange, why = plan.error()](const resp::Value&) { exchange.refuse(400, why.message); });
+  }
   if (!plan) return exchange.refuse(400, plan.error().message);
   // The registry may be in the middle of a transaction when the plan is done.
   registry::run_plan(exchange, layout_, std::move(*plan),
@@ -209,7 +221,7 @@ void AgentPart::publish(Exchange& exchange) const {
     draft.stored = value->get<Json::object_t>();
     draft.stored.erase("checks");
     take_checks(value->contains("checks") ? &value->at("checks") : nullptr, fields, draft);
-  } else if (const Record* record = registry_.string_at(key)) {
+  } else if (const Record* record = registry_.string_at(key); record && record->is_of_agent) {
     edit.remove(*record);
   }
   if (body.is_refused()) return;

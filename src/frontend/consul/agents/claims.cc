@@ -44,8 +44,12 @@ bool may_claim(const client::Registry& registry, const Claim& claim) {
   if (node == nullptr) return true;
   if (node->is_common) return false;
   if (node->record == nullptr || node->record->id == claim.id) return true;
+  if (is_alive(*node)) return false;
+  // A member and another agent may share a machine, and keep their instances in different ways.
+  const bool is_of_kind =
+      !node->has_agent() || (node->record->port != 0) == (claim.server_port != 0);
   const std::string_view address = node->record->address;
-  return !is_alive(*node) && (claim.insists || address.empty() || address == claim.address);
+  return claim.insists || (is_of_kind && (address.empty() || address == claim.address));
 }
 
 std::optional<std::string> free_name_for(const client::Registry& registry, Claim claim) {

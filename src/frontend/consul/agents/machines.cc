@@ -20,12 +20,12 @@ std::string node_name_for(const client::Registry& registry, const std::string& f
   return {};
 }
 
-std::optional<Machine> Machines::find(const net::Endpoints& caller, bool registers, Retry retry) {
+std::optional<Machine> Machines::find(const net::Endpoints& caller, MachineUse use, Retry retry) {
   const Config::Consul& options = context_.config.consul;
   const std::string host = host_of(caller);
   if (options.shared_agent) return Machine{{options.node_name}, host, !caller.peer_is_loopback};
-  if (caller.peer_is_loopback) return find_local(host, registers, std::move(retry));
-  return find_remote(host, registers, std::move(retry));
+  if (caller.peer_is_loopback) return find_local(host, use != MachineUse::kLooks, std::move(retry));
+  return find_remote(host, use == MachineUse::kRegisters, std::move(retry));
 }
 
 std::optional<Machine> Machines::find_local(const std::string& host, bool registers, Retry retry) {
@@ -46,11 +46,12 @@ std::optional<Machine> Machines::find_remote(const std::string& host, bool regis
   std::vector<const client::Record*> named = registry.nodes_at(host);
   std::erase_if(named, [](const client::Record* each) { return each->caller_name.empty(); });
   std::ranges::stable_sort(named, std::greater(), &client::Record::modified);
-  // A node under the address is used as long as it exists, because its checks would not move.
-  const bool keeps_address = registry.node(host) != nullptr || !context_.backend.has_agents();
-  if (keeps_address) machine.nodes.push_back(host);
   for (const client::Record* each : named) machine.nodes.emplace_back(each->node);
-  if (keeps_address || (!registers && !named.empty())) return machine;
+  // A node under the address is used as long as it exists, because its checks would not move. Any
+  // service can create that node, so it does not displace a named one.
+  const bool has_address = registry.node(host) != nullptr || !context_.backend.has_agents();
+  if (has_address) machine.nodes.push_back(host);
+  if (named.empty() ? has_address : !registers) return machine;
 
   const std::optional<std::string> full_name = names_.find(host);
   if (!full_name) {

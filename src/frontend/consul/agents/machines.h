@@ -19,9 +19,9 @@ class Machines {
 
   explicit Machines(Context& context) : context_(context), own_(context), names_(context.loop) {}
 
-  // With `registers`, the machine's node is fit for a registration. If there is no result yet,
-  // `retry` is called later; the registry must then catch up before the next attempt.
-  std::optional<Machine> find(const net::Endpoints& caller, bool registers, Retry retry);
+  // If there is no result yet, `retry` is called later. The registry must then catch up before the
+  // next attempt.
+  std::optional<Machine> find(const net::Endpoints& caller, MachineUse use, Retry retry);
   const OwnNode& own_node() const { return own_; }
 
  private:

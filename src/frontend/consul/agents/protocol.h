@@ -1,7 +1,7 @@
 // What `kvorum agent` asks of a member, beyond Consul's API. All are PUT, with a token. Any thread.
 //
 //   rights    [path...] -> [0 | kMayRead | kMayWrite | both...]
-//   heartbeat {Node, ID, Address, Insists, IsKnown, Meta, Checks, States, Digest}
+//   heartbeat {Node, ID, Address, FormerAddress, Insists, IsKnown, Meta, Checks, States, Digest}
 //             -> {Node, Datacenter, IsWhole, Instances?: [{Service, ID, Fingerprint}...]}
 //   publish   {Node, Service, ID, Value?, States} -> true
 //   dns?options=&bytes=[&tcp]  the bytes of a query -> those of its reply
@@ -24,6 +24,9 @@ inline constexpr std::string_view kHeartbeatPath = "/v1/kvorum/agent/heartbeat";
 // An agent publishes each check as one that it reports, so no member runs it.
 inline constexpr std::string_view kPublishPath = "/v1/kvorum/agent/publish";
 inline constexpr std::string_view kDnsPath = "/v1/kvorum/agent/dns";
+
+// These begin the refusal of a heartbeat whose node is alive at another address.
+inline constexpr std::string_view kTwinWords = "An agent with the same id";
 
 inline constexpr unsigned kMayRead = 1;
 inline constexpr unsigned kMayWrite = 2;

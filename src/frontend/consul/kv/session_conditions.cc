@@ -73,9 +73,13 @@ void bind_session(Session& session, const client::Registry& registry, const Mach
                   const Rights& rights) {
   const std::string& common = registry.layout().common_node;
   const bool names_common = client::ascii_lower(session.node) == client::ascii_lower(common);
+  // An agent names its node, and that name may be the address from which it calls.
+  const client::RegistryNode* named = registry.node(session.node);
+  const bool is_own_name = session.node == machine.node() ||
+                           (machine.is_remote && session.node == machine.host && named == nullptr);
   const bool names_own =
-      session.node.empty() || session.node == machine.node() ||
-      (machine.is_remote && session.node == machine.host && registry.node(machine.host) == nullptr);
+      session.node.empty() ||
+      (is_own_name && (named == nullptr || !named->has_agent() || machine.has_agent));
   std::vector<std::string> nodes = names_own ? machine.nodes : std::vector{session.node};
   if (names_common) nodes = {common};
   session.agent = names_common ? common : machine.node();

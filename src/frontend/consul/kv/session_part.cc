@@ -34,7 +34,9 @@ std::string random_session_id() {
 
 class SessionPart final : public Part {
  public:
-  explicit SessionPart(Context& context) : context_(context) {}
+  explicit SessionPart(Context& context) : context_(context) {
+    context.has_sessions = [this](const client::Record& record) { return depend_on(record); };
+  }
 
  private:
   // Which of a session's keys exist.
@@ -56,6 +58,7 @@ class SessionPart final : public Part {
   void apply_record(const std::string& id, const client::Change& change);
   Known& touch(const std::string& id);
   void test_conditions();
+  bool depend_on(const client::Record& record) const;
 
   void create(Exchange& exchange);
   void destroy(Exchange& exchange);
@@ -165,6 +168,15 @@ void SessionPart::test_conditions() {
   });
 }
 
+bool SessionPart::depend_on(const client::Record& record) const {
+  return std::ranges::any_of(record.checks, [&](const client::RecordCheck& check) {
+    const SessionCondition first{std::string(record.node), std::string(check.id)};
+    const auto found = dependents_.lower_bound(first);
+    return found != dependents_.end() && found->first.node == first.node &&
+           found->first.check == first.check;
+  });
+}
+
 // The routes
 
 std::vector<Route> SessionPart::routes() {
@@ -181,7 +193,7 @@ std::vector<Route> SessionPart::routes() {
   Route renewal = route("PUT", "/v1/session/renew/", &SessionPart::renew, "session");
   renewal.bypass = {records_, route({}, {}, &SessionPart::renew_from_store, "session").serve};
   Route creation = route("PUT", "/v1/session/create", &SessionPart::create);
-  creation.machine = Route::Use::kRegisters;
+  creation.machine = MachineUse::kDependsOnAgent;
   return {
       creation,
       route("PUT", "/v1/session/destroy/", &SessionPart::destroy, "session"),

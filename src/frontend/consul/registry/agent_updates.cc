@@ -68,9 +68,13 @@ void AgentUpdate::register_service() {
   const std::optional<bool> replaces = flag_of(request_, "replace-existing-checks");
   if (!replaces) return refuse(400, "Invalid value for ?replace-existing-checks");
   if (is_refused()) return;
-  const std::string_view node = caller_.machine.node();
-  Draft& draft = put_service(service, node, caller_.machine.host, former_instance(service));
-  if (caller_.machine.has_agent) draft.stored["consul"]["agent"] = true;
+  const Record* former = former_instance(service);
+  // A move would end the sessions that depend on its checks.
+  const bool stays = former != nullptr && caller_.has_sessions(*former);
+  const std::string_view node = stays ? former->node : caller_.machine.node();
+  Draft& draft = put_service(service, node, caller_.machine.host, stays ? nullptr : former);
+  edit_.note_registration(layout_.instance_key(service.name, service.id, node));
+  if (caller_.machine.has_agent && !stays) draft.stored["consul"]["agent"] = true;
   if (*replaces) draft.checks.clear();
   draft.ends_maintenance = *replaces;
   for (CheckDefinition& check : checks) put_check(draft, node, std::move(check));
@@ -87,6 +91,11 @@ void AgentUpdate::deregister_service() {
 void AgentUpdate::register_check() {
   CheckDefinition check = definitions_.agent_check(body_);
   const Node* home = caller_.own_node_with(&Node::instances, check.service_id);
+  // A check of a node stays there, or its old copy would fail for lack of reports.
+  for (const Node* node : caller_.own_nodes()) {
+    const bool has_it = node->record != nullptr && node->record->check(check.id) != nullptr;
+    if (home == nullptr && check.service_id.empty() && has_it) home = node;
+  }
   attach_check(home != nullptr ? home->name : std::string_view(caller_.machine.node()),
                std::move(check));
 }

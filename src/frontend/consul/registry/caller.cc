@@ -22,8 +22,8 @@ void sort_by_claim(std::vector<const Record*>& records, std::string_view id, con
   if (records.size() < 2) return;
   std::ranges::sort(records, {}, [&](const Record* record) {
     return std::tuple(!record->is_node(), !is_default_check_id(*record, id),
-                      rights != nullptr && !rights->may_write(record->key), record->created,
-                      record->key);
+                      rights != nullptr && !rights->may_write(record->key),
+                      rights != nullptr ? record->modified : record->created, record->key);
   });
 }
 

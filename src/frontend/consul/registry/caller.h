@@ -14,7 +14,8 @@ namespace kvorum::consul::registry {
 
 // Records of different services can have the same id or check id. This puts first the one that is
 // meant: that of the node, then one whose id the check is named after, then one that `rights` may
-// write, then the oldest.
+// write, then the one that has had the id longest. Without `rights`, the order must not change with
+// the values, so the oldest record comes first.
 void sort_by_claim(std::vector<const Record*>& records, std::string_view id, const Rights* rights);
 
 class Caller {
@@ -43,6 +44,8 @@ class Caller {
   const Rights& rights;
   const Machine machine;  // without nodes, unless the route is one of the agent
   const std::string own_host;
+  // Whether a session depends on a check of the record.
+  std::function<bool(const Record&)> has_sessions = [](const Record&) { return false; };
 
  private:
   bool sees_all_ = true;

@@ -21,6 +21,7 @@ struct Plan {
   // RENEW key value milliseconds, for each TTL check that is registered again without a change.
   // These are left out if the user may not run them.
   std::vector<client::Request> restarts{};
+  std::string registered{};  // the key of the instance, for /v1/agent/service/register
 };
 
 // The next value of an instance or a node.
@@ -40,6 +41,7 @@ class Edit {
   // A new draft is a copy of the key, or else of `moved`.
   Draft& draft(std::string_view key, const Record* moved = nullptr);
   bool has_draft(std::string_view key) const { return drafts_.contains(key); }
+  void note_registration(std::string key) { plan_.registered = std::move(key); }
   void remove(const Record& record);
   bool removes(const Record& record) const { return removed_.contains(&record); }
   // These fail if the record has changed, so that they leave no state without its instance.

@@ -39,14 +39,14 @@ std::vector<Route> RegistryPart::routes() {
       answer_query(path, exchange, caller_of(exchange, is_agent_route(path)), topics_);
     };
     all.push_back({"GET", path, Route::Kind::kRead, serve, takes_filter(path)});
-    if (is_agent_route(path)) all.back().machine = Route::Use::kLooks;
+    if (is_agent_route(path)) all.back().machine = MachineUse::kLooks;
   }
   for (const std::string_view path : update_paths()) {
     const auto serve = [this, path](Exchange& exchange) { update(exchange, path); };
     all.push_back({"PUT", path, Route::Kind::kWrite, serve});
     if (!is_agent_route(path)) continue;
     const bool registers = path.ends_with("/register") || path == "/v1/agent/maintenance";
-    all.back().machine = registers ? Route::Use::kRegisters : Route::Use::kLooks;
+    all.back().machine = registers ? MachineUse::kRegisters : MachineUse::kLooks;
   }
   return all;
 }
@@ -59,7 +59,9 @@ Caller RegistryPart::caller_of(const Exchange& exchange, bool has_machine) const
 }
 
 void RegistryPart::update(Exchange& exchange, std::string_view path) const {
-  auto plan = plan_update(path, caller_of(exchange, is_agent_route(path)), exchange.request());
+  Caller caller = caller_of(exchange, is_agent_route(path));
+  caller.has_sessions = context_.has_sessions;
+  auto plan = plan_update(path, caller, exchange.request());
   if (!plan) return exchange.refuse(plan.error().status, plan.error().message);
   run_plan(exchange, context_.registry.layout(), std::move(*plan), [&exchange, path] {
     is_agent_route(path) ? exchange.reply_empty() : exchange.reply_json("true");
