@@ -27,7 +27,7 @@ kvorum_test(consul_nodes_test SOURCES departed_nodes_test.cc own_nodes_test.cc
   DEPENDS kvorum_consul)
 kvorum_test(consul_remote_callers_test SOURCES remote_callers_test.cc DEPENDS kvorum_consul)
 kvorum_process_test(consul.registry SCRIPT registry_test.py LABELS consul IN_CI_WITH address thread)
-kvorum_process_test(consul.registry_failover SCRIPT registry_failover_test.py SECONDS 10
+kvorum_process_test(consul.registry_failover SCRIPT registry_failover_test.py SECONDS 20
   LABELS consul long)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(consul.registry_compare SCRIPT registry_compare_test.py SECONDS 10

@@ -2,6 +2,8 @@
 """python3-consul's agent, catalog and health on three nodes, while the leader is killed."""
 
 import concurrent.futures
+import contextlib
+import http.client
 import unittest
 
 from agents import LOCAL_CHECKS, harness, three_nodes
@@ -69,6 +71,20 @@ class Failover(unittest.TestCase):
         self.assertGreater(int(index), int(db_index))
         self.assertEqual(clients[killed].catalog.services()[1], {"consul": [], "web": ["x"]})
         self.assertEqual(clients[killed].agent.checks(), client.agent.checks())
+
+    def test_reads_stop_waiting_when_a_member_has_long_had_no_leader(self):
+        def status():
+            with contextlib.closing(http.client.HTTPConnection(agent.address, timeout=2)) as link:
+                link.request("GET", "/v1/kv/lock")
+                return link.getresponse().status
+
+        with three_nodes("--server.request_timeout_ms", "600000") as (cluster, agents):
+            agent = agents[cluster.nodes[0]]
+            eventually(status, 404)
+            for node in cluster.nodes[1:]:
+                node.kill()
+            eventually(status, 500)
+            self.assertEqual(agent.get("/v1/kv/lock?stale").status, 404)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 // Since the last heartbeat. The holder of a lock must learn that its machine is cut off before the
 // node fails, because that ends its session.
 constexpr milliseconds kFailoverTime{7000};
-constexpr milliseconds kLeastPatience{1000};
+constexpr milliseconds kLeastPatience{500};
 constexpr milliseconds kRetryPause{250};
 constexpr unsigned kAttemptsMax = 40;
 // For a write whose member has fallen silent.

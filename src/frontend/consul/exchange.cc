@@ -17,6 +17,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds kLoadPatience{2000};
 // After so long, a route that can do without the copies no longer waits for them.
 constexpr milliseconds kLagPatience{500};
+// After so long without a leader, reads no longer wait for one.
+constexpr milliseconds kLeaderPatience{7000};
 
 Exchange::Exchange(Context& context, net::HttpConnection& connection)
     : Replier(connection), context_(context), timer_(context.loop, [this] { on_timer(); }) {}
@@ -47,9 +49,7 @@ void Exchange::begin(net::HttpRequest http, bool is_head) {
   if (route_->kind == Route::Kind::kLocal) request_.consistency = Freshness::kEventual;
   if (takes_cache() && !context_.backend.knows_leader())
     request_.consistency = Freshness::kEventual;
-  if (route_->fails_without_leader && !context_.backend.knows_leader()) {
-    return refuse(500, "No cluster leader");
-  }
+  if (fails_at_once()) return refuse(500, "No cluster leader");
   waits_until_ = context_.loop.now() + request_.wait;
   set_deadline();
   if (!is_head) return start_over();
@@ -74,6 +74,16 @@ bool Exchange::choose_route() {
   }
   if (route_ == nullptr) answer_without_route(*this, allowed);
   return route_ != nullptr;
+}
+
+// The holder of a lock retries its query a few times before it gives the lock up. That must be over
+// before the session ends and its lock delay has passed.
+bool Exchange::fails_at_once() const {
+  if (context_.backend.knows_leader()) return false;
+  const bool reads_from_leader =
+      route_->kind == Route::Kind::kRead && request_.consistency != Freshness::kEventual;
+  return route_->fails_without_leader || (reads_from_leader && context_.mirror->is_loaded() &&
+                                          context_.backend.staleness() > kLeaderPatience);
 }
 
 bool Exchange::check_scope() {

@@ -56,6 +56,7 @@ class Exchange final : public Replier, public std::enable_shared_from_this<Excha
   void on_answered() override;
   void refuse_long_reply() override;
   bool choose_route();
+  bool fails_at_once() const;
   bool check_scope();
   void log_in(std::function<void()> then);
   void catch_up_and_serve(client::Freshness level);

@@ -52,6 +52,8 @@ class Partition(AgentCase):
         self.assertTrue(local.write(f"/v1/kv/lock?acquire={holder}"))
         watch = self.begin_watch(local, "/v1/kv/lock")
         eventually(lambda: outside.passing("beating"), ["app"])
+        nodes = outside.read("/v1/catalog/nodes")
+        self.assertEqual([one["Address"] for one in nodes].count(machine.address), 1)
 
         machine.disconnect()
         self.assertEqual(watch.result().status, 500)
