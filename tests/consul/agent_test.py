@@ -249,6 +249,26 @@ class Forwarding(Case):
             self.assertEqual(watcher.result().body, b"after")
             self.assertEqual(len(agent.get(f"/v1/session/info/{session}").json), 1)
 
+    def test_a_busy_member_delays_a_registration_but_does_not_refuse_it(self):
+        def is_full():
+            watchers.append(socket.create_connection(("127.0.0.1", member.port)))
+            watchers[-1].sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+            return member.get("/v1/kv/watched").status == 429
+
+        member, watchers = self.member("--consul.max_connections", "8"), []
+        agent = self.agent(member).start()
+        put(agent, "/v1/kv/watched", "before")
+        path = f"/v1/kv/watched?index={member.get('/v1/kv/watched').index}"
+        agent.kill()
+        eventually(is_full, True)
+        register(agent.start(), "web", "a", Check=PASSING)
+        harness.wait_until(lambda: "are busy" in agent.log(), "the agent has been turned away")
+        register(agent, "web", "b", Check=PASSING)
+        for watcher in watchers:
+            watcher.close()
+        eventually(lambda: member.get(WEB).status, 200)
+        eventually(lambda: ids(member.get(WEB + "?passing")), ["a", "b"])
+
     def test_it_reaches_a_member_over_tls(self):
         authority = certificates.Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
         port, own = harness.free_port(), authority.issue("agent")

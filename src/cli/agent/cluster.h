@@ -17,7 +17,7 @@ namespace kvorum::cli::agent {
 
 struct Reply {
   // Otherwise the cluster has not answered, or cannot serve it now.
-  bool is_verdict() const { return head.status < 500; }
+  bool is_verdict() const { return head.status < 500 && head.status != 429; }
 
   ReplyHead head;  // a failure has status 500, and says why as a member would
   std::string body{};

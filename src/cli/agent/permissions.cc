@@ -49,10 +49,8 @@ std::shared_ptr<Cluster::Call> Permissions::ask(const consul::Token& token,
                         .reply_timeout = kAskPatience,
                         .patience = kAskPatience},
                        [this, token, paths, then = std::move(done)](const Reply& reply) {
-                         // Status 429 says nothing about the token.
-                         const bool is_answer = reply.is_verdict() && reply.head.status != 429;
-                         if (is_answer) take(token, paths, reply);
-                         then(is_answer);
+                         if (reply.is_verdict()) take(token, paths, reply);
+                         then(reply.is_verdict());
                        });
 }
 
