@@ -156,7 +156,7 @@ EDITS = (
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),
     Edit([FOURTH], "hostile/peers_test.py", "*[HUGE] * 5)", "*[HUGE] * 4, 1)"),
-    without([SECOND, THIRD], "http/http_test.py", "the_dashboard_is_embedded"),
+    without([SECOND, THIRD, FOURTH], "http/http_test.py", "the_dashboard_is_embedded"),
     Edit([FIRST], "cluster/corruption_test.py", '"damaged", "join again"', '"damaged", "--join"'),
 )
 # fmt: on
