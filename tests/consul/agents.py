@@ -71,13 +71,14 @@ def one_node(*arguments):
 
 
 @contextlib.contextmanager
-def three_nodes(*arguments, proxied=False):
+def three_nodes(*arguments, proxied=False, with_dns=False):
     """Gives the cluster, and the agent of each of its nodes."""
     with Cluster(size=0, proxied=proxied) as cluster:
         agents = {}
         for _ in range(3):
             port = harness.free_port()
-            node = cluster.join(arguments=["--consul.port", str(port), *arguments])
+            dns = ["--dns.port", str(harness.free_port())] if with_dns else []
+            node = cluster.join(arguments=["--consul.port", str(port), *dns, *arguments])
             agents[node] = Agent(port, node)
         cluster.wait_voters(3)
         yield cluster, {node: agent.wait_ready() for node, agent in agents.items()}
