@@ -35,8 +35,8 @@ std::string rows_with(bool command::LocalRules::*rule) {
 // COMMAND does not report these flags, so the comparisons with Redis do not see them.
 TEST(CommandFlags, MarkWhatCannotShareAConnection) {
   EXPECT_EQ(rows_flagged(command::kFlagNeedsConnection),
-            "auth client|reply hello monitor psubscribe psync punsubscribe quit replconf reset "
-            "ssubscribe subscribe sunsubscribe sync unsubscribe");
+            "auth client|consul client|reply hello monitor psubscribe psync punsubscribe quit "
+            "replconf reset ssubscribe subscribe sunsubscribe sync unsubscribe");
   EXPECT_EQ(rows_flagged(command::kFlagSetsSession),
             "client|caching client|consistency client|no-evict client|setname client|tracking "
             "discard exec multi readonly readwrite select unwatch watch");
