@@ -133,7 +133,7 @@ Status Agent::apply(AgentFiles files) {
 }
 
 Status Agent::reload() {
-  const Status reloaded = options_.load_files().and_then([this](AgentFiles files) -> Status {
+  Status reloaded = options_.load_files().and_then([this](AgentFiles files) -> Status {
     const auto fixed = [](const AgentFiles& of) {
       return std::tuple(of.node_name, of.node_id, of.data_dir, of.ca_file, ports_of(of));
     };

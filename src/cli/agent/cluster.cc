@@ -243,7 +243,7 @@ void Cluster::on_dialed(Result<Dialed> dialed) {
   }
   // It was left while this connection was being made.
   if (dialed->member == avoided_) return;
-  if (dialed->member != member_ && !member_.empty()) leave_member(member_, true);
+  if (dialed->member != member_ && !member_.empty()) leave_member(std::string(member_), true);
   member_ = dialed->member;
   avoided_.clear();
   const std::string local = net::local_text(dialed->transport->fd());
@@ -259,12 +259,11 @@ void Cluster::keep(std::shared_ptr<Link> link) {
 }
 
 void Cluster::leave_member(const std::string& member, bool is_silent) {
-  const std::string left = member;
-  if (left == member_) {
+  if (member == member_) {
     avoided_ = std::exchange(member_, {});
     idle_.clear();
   }
-  for (const std::shared_ptr<Pending>& call : open_calls()) call->on_member_left(left, is_silent);
+  for (const std::shared_ptr<Pending>& call : open_calls()) call->on_member_left(member, is_silent);
 }
 
 std::vector<std::shared_ptr<Cluster::Pending>> Cluster::open_calls() {

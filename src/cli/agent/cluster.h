@@ -71,6 +71,7 @@ class Cluster {
   void on_dialed(Result<Dialed> dialed);
   void keep(std::shared_ptr<Link> link);
   // `is_silent`: it has not even answered with an error.
+  // `member` must not refer to `member_`, which this clears.
   void leave_member(const std::string& member, bool is_silent);
   std::vector<std::shared_ptr<Pending>> open_calls();
 

@@ -12,15 +12,15 @@ using consul::registry::Plan;
 using Scripts = std::map<std::string, std::vector<std::string>>;
 using RunPlan = std::function<void(const Plan&, const AgentFiles::Definition&)>;
 
-tl::expected<Plan, consul::registry::Refusal> plan_of(LocalKeys& keys, std::string_view route,
-                                                      const std::string& argument, std::string body,
-                                                      consul::registry::NameScript name = {}) {
+tl::expected<Plan, consul::registry::Refusal> plan_of(
+    LocalKeys& keys, std::string_view route, const std::string& argument, std::string body,
+    const consul::registry::NameScript& name = {}) {
   consul::Rights everything{.reads_all = true};
   everything.may_write = [](std::string_view) { return true; };
   consul::Request request;
   request.path = std::string(route) + argument;
   request.body = std::move(body);
-  return plan_update(route, keys.caller(everything), request, std::move(name));
+  return plan_update(route, keys.caller(everything), request, name);
 }
 
 // A script is named after its text, so a check starts over when that changes.
