@@ -345,6 +345,8 @@ class Tokens(Case):
         put(self.local, REGISTER, planted, token="db:p")
         self.port.server.start()
         harness.wait_until(lambda: "refuses to register" in self.local.log(), "it is refused")
+        # It checks new tokens only from its next heartbeat on.
+        eventually(lambda: self.local.get("/v1/agent/checks", token="admin").status, 200)
         register(self.local, "web", "a", "web:p")
         self.assertEqual(self.local.get("/v1/agent/checks", token="admin").json, {})
 
