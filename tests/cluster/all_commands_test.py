@@ -35,7 +35,7 @@ RARE = set(
 )
 # These are sent too, but have to fail in this cluster.
 FAILING = set(
-    "acl|load acl|save cluster config|rewrite function|kill latency|graph "
+    "acl|load acl|save client|consul cluster config|rewrite function|kill latency|graph "
     "psync raft|add raft|archive raft|backup raft|demote raft|move raft|promote raft|remove "
     "raft|takeover script|kill shutdown".split()
 )
