@@ -6,6 +6,7 @@
 #include <memory>
 #include <set>
 
+#include "base/utf8.h"
 #include "frontend/http/node_calls.h"
 #include "frontend/http/registry_scan.h"
 

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/utf8.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::http {

@@ -26,7 +26,6 @@ std::optional<std::string> parameter(const Query& query, const std::string& name
 // path = "/" route "/" argument, with %xx for any byte. Fails if the argument is empty.
 std::optional<std::string> path_argument(std::string_view path);
 
-bool is_utf8(std::string_view bytes);
 std::string encode_base64(std::string_view bytes);
 std::optional<std::string> decode_base64(std::string_view text);
 std::optional<std::string> decode_escapes(std::string_view text, char plus_means = ' ');

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/file_text.h"
+#include "base/utf8.h"
 #include "config/read_file.h"
 
 namespace kvorum::cli::agent {
@@ -19,11 +20,6 @@ struct Mistake {
   size_t at = 0;
   std::string what;
 };
-
-bool is_utf8(const std::string& text) {
-  const auto dump = [&](auto handler) { return Json(text).dump(-1, ' ', false, handler); };
-  return dump(Json::error_handler_t::ignore) == dump(Json::error_handler_t::replace);
-}
 
 void append_utf8(std::string& text, uint32_t code) {
   const int tail = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
