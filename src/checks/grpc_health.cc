@@ -3,6 +3,8 @@
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 
+#include "base/bytes.h"
+
 namespace kvorum::checks {
 
 namespace {
@@ -15,8 +17,8 @@ constexpr std::string_view kServingNames[] = {"UNKNOWN", "SERVING", "NOT_SERVING
                                               "SERVICE_UNKNOWN"};
 
 std::string grpc_prefix(size_t message_bytes) {
-  std::string prefix(1, '\0');
-  for (const int shift : {24, 16, 8, 0}) prefix += static_cast<char>(message_bytes >> shift);
+  std::string prefix(kGrpcPrefixBytes, '\0');
+  put_u32_be(&prefix[1], static_cast<uint32_t>(message_bytes));
   return prefix;
 }
 
