@@ -41,7 +41,7 @@ class Registrations {
   void wake(std::string_view topic);
   // Before the process ends. It kills the scripts that are running.
   void stop_checks() { model_->checks.reset(); }
-  // Those who ask in one turn share one write.
+  // Calls in the same turn of the event loop share one write.
   void save_soon(Saved done = {});
   Status save();
 

@@ -1,4 +1,4 @@
-// RegistryReader: a short-lived Registry for those who read its keys with a caller's permissions.
+// RegistryReader: a short-lived Registry, filled from keys read with a caller's permissions.
 // It keeps the nodes and the states, but judges instances one at a time without keeping them, so
 // its memory does not grow with their values. No I/O; one thread.
 #pragma once

@@ -257,7 +257,7 @@ class Meaning {
     if (!merged_.text(kOwner).empty() &&
         std::ranges::any_of(files_.http_addresses, &net::Address::is_unix)) {
       reject(kOwner,
-             "decides who may connect, which the agent cannot enforce; put the socket into a "
+             "restricts access in a way that the agent cannot enforce; put the socket into a "
              "folder with these permissions, and then remove unix_sockets");
     }
     if (const std::string name = merged_.text("partition"); !name.empty() && name != "default") {
