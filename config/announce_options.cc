@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/text.h"
 
@@ -20,7 +21,7 @@ bool is_ip_of(int family, const std::string& text) {
 bool is_host_name(const std::string& text) {
   constexpr size_t kHostBytesMax = 255;
   return text.size() <= kHostBytesMax &&
-         to_lower(text).find_first_not_of(kNameCharacters) == std::string::npos;
+         lower_case(text).find_first_not_of(kNameCharacters) == std::string::npos;
 }
 
 // Empty, or what `is_valid` accepts.

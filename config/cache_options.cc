@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/redis_reading.h"
 #include "config/text.h"
@@ -17,7 +18,7 @@ constexpr int64_t kDatabaseNumberMax = 65'535;
 
 // Version 1.0 accepts this name and evicts nothing, so it does not confirm the policy.
 Status read_redis_policy(RedisReading& reading, const Directive& directive) {
-  reading.config.redis.names_policy = to_lower(directive.text()) != "noeviction";
+  reading.config.redis.names_policy = lower_case(directive.text()) != "noeviction";
   return reading.parse(directive, directive.text()).map([&reading] {
     reading.config.given.cache_policy = false;
   });
@@ -49,7 +50,7 @@ Value policy_value() {
 // "1:allkeys-lru:512mb", or "0:noeviction".
 std::optional<DatabaseLimit> parse_database_limit(std::string text) {
   std::ranges::replace(text, ':', ' ');
-  const std::vector<std::string> parts = split_words(to_lower(text));
+  const std::vector<std::string> parts = split_words(lower_case(text));
   if (parts.size() < 2 || parts.size() > 3) return std::nullopt;
   const int64_t database = parse_integer(parts[0]).value_or(-1);
   const auto* const name = std::ranges::find(kEvictionPolicyNames, parts[1]);

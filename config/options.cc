@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <limits>
 
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/text.h"
 #include "config/write_limits.h"
@@ -478,7 +479,7 @@ std::span<const Option> options() {
 }
 
 const Option* find_directive(std::string_view name) {
-  const std::string wanted = to_lower(name);
+  const std::string wanted = lower_case(name);
   for (const Option& option : directive_options()) {
     if (option.config_name == wanted) return &option;
   }
@@ -500,7 +501,7 @@ const Option* find_path(std::string_view path) {
 }
 
 const Option* find_config_name(std::string_view name) {
-  const std::string wanted = to_lower(name);
+  const std::string wanted = lower_case(name);
   for (const Option& option : options()) {
     if (option.config_name == wanted) return &option;
   }

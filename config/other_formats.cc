@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "config/redis_reading.h"
 #include "config/text.h"
 
@@ -21,7 +22,7 @@ struct LineForms {
 LineForms forms_in(std::string_view text) {
   LineForms forms;
   for (text = without_byte_order_mark(text); !text.empty();) {
-    const std::string line = to_lower(without_blanks(take_line(text)));
+    const std::string line = lower_case(without_blanks(take_line(text)));
     const bool bracket = line.starts_with('[');
     const size_t end = line.find_first_not_of(kNameCharacters, bracket ? 1 : 0);
     if (end == 0 || end == std::string::npos) continue;

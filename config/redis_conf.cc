@@ -11,6 +11,7 @@
 
 #include "base/file_text.h"
 #include "base/function_ref.h"
+#include "base/letter_case.h"
 #include "config/read_file.h"
 #include "config/text.h"
 #include "resp/quoting.h"
@@ -23,7 +24,7 @@ namespace {
 std::optional<Directive> directive_in(std::string_view line, std::string place) {
   const std::vector<std::string> words = resp::split_quoted(line);
   if (words.empty()) return {};
-  return Directive{to_lower(words.front()), {words.begin() + 1, words.end()}, std::move(place)};
+  return Directive{lower_case(words.front()), {words.begin() + 1, words.end()}, std::move(place)};
 }
 
 constexpr std::string_view kBufferLimits = "client-output-buffer-limit";
@@ -50,7 +51,7 @@ std::string conf_line(const Option& option, const Config& config) {
 const Option* option_set_by(const Directive& directive) {
   if (directive.name != kBufferLimits) return find_directive(directive.name);
   if (directive.values.size() != 4) return nullptr;
-  const Option* own = find_path("server.output_buffer_" + to_lower(directive.values.front()));
+  const Option* own = find_path("server.output_buffer_" + lower_case(directive.values.front()));
   return own != nullptr ? own : find_directive(kBufferLimits);
 }
 
@@ -92,7 +93,7 @@ Argument take_argument(std::span<const char* const>& rest) {
   }
   Directive& directive = argument.directive;
   const size_t end = std::min(first.find_first_of("= "), first.size());
-  directive = {to_lower(first.substr(2, end - 2)), {}, "--"};
+  directive = {lower_case(first.substr(2, end - 2)), {}, "--"};
   const bool is_line = first[end] == ' ';
   if (first[end] == '=') directive.values.push_back(first.substr(end + 1));
   if (is_line) directive = directive_in(first.substr(2), "--").value_or(directive);

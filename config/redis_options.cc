@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/redis_reading.h"
 #include "config/text.h"
@@ -57,7 +58,7 @@ Status read_user(RedisReading& reading, const Directive& directive) {
 Status read_rename(RedisReading& reading, const Directive& directive) {
   const std::vector<std::string>& names = directive.values;
   if (names.size() != 2) return fail("needs a command and its new name, or \"\" to disable it");
-  reading.config.redis.renamed.emplace_back(to_lower(names[0]), to_lower(names[1]));
+  reading.config.redis.renamed.emplace_back(lower_case(names[0]), lower_case(names[1]));
   return ok();
 }
 

@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "config/other_formats.h"
 #include "config/read_file.h"
 #include "config/text.h"
@@ -63,7 +64,7 @@ void settle_users(RedisReading& reading) {
     if (user.front() != "default") continue;
     bool is_open = false;
     for (const std::string& rule : user) {
-      const std::string word = to_lower(rule);
+      const std::string word = lower_case(rule);
       const bool closes =
           word.starts_with('>') || word.starts_with('#') || word == "reset" || word == "resetpass";
       is_open = word == "nopass" || (is_open && !closes);
@@ -101,7 +102,7 @@ void settle_peer_port(RedisReading& reading) {
 
 // Each shard would otherwise claim all slots, and clients would miss most of their keys.
 void settle_cluster(RedisReading& reading) {
-  if (to_lower(reading.last("cluster-enabled")) != "yes") return;
+  if (lower_case(reading.last("cluster-enabled")) != "yes") return;
   const std::string name = reading.last("cluster-config-file");
   const std::string path = reading.path_of(name.empty() ? "nodes.conf" : name);
   const std::string nodes = read_file(path).value_or("");
@@ -117,7 +118,7 @@ void settle_cluster(RedisReading& reading) {
 
 void settle_process(RedisReading& reading) {
   Config& config = reading.config;
-  const std::string supervised = to_lower(reading.last("supervised"));
+  const std::string supervised = lower_case(reading.last("supervised"));
   if (supervised == "systemd" || (supervised == "auto" && std::getenv("NOTIFY_SOCKET") != nullptr))
     config.redis.daemonize = false;
   if (reading.last("pidfile").empty()) return;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/redis_reading.h"
 #include "config/text.h"
@@ -37,7 +38,7 @@ Value appendonly_value() {
 }
 
 MaybeError read_appendfsync(RedisReading& reading, const Option& option, std::string_view text) {
-  if (to_lower(text) != "always") reading.without_effect.insert(option.config_name);
+  if (lower_case(text) != "always") reading.without_effect.insert(option.config_name);
   return option.value.parse(reading.config, text);
 }
 
@@ -74,7 +75,7 @@ void add_persistence(Rows& rows) {
 // The process
 
 MaybeError read_log_format(RedisReading& reading, const Option& option, std::string_view text) {
-  if (to_lower(text) == "logfmt") reading.without_effect.insert(option.config_name);
+  if (lower_case(text) == "logfmt") reading.without_effect.insert(option.config_name);
   return option.value.parse(reading.config, text);
 }
 
@@ -125,7 +126,7 @@ MaybeError read_clients_memory(RedisReading& reading, const Option& option, std:
 }
 
 MaybeError read_output_limits(RedisReading& reading, const Option& option, std::string_view text) {
-  const std::vector<std::string> words = split_words(to_lower(text));
+  const std::vector<std::string> words = split_words(lower_case(text));
   if (words.size() % 4 != 0) return option.value.parse(reading.config, text);
   for (auto at = words.begin(); at != words.end(); at += 4) {
     const bool is_ignored = *at == "replica" || *at == "slave";
@@ -172,7 +173,7 @@ void add_redis_limits(Rows& rows) {
 MaybeError read_tls_protocols(RedisReading& reading, const Option& option, std::string_view text) {
   std::string versions = text.empty() ? "TLSv1.2 TLSv1.3" : "";
   for (const std::string& version : split_words(text)) {
-    if (to_lower(version) == "tlsv1" || to_lower(version) == "tlsv1.1") {
+    if (lower_case(version) == "tlsv1" || lower_case(version) == "tlsv1.1") {
       reading.without_effect.insert(option.config_name + " " + version);
     } else {
       versions += version + " ";
@@ -182,7 +183,7 @@ MaybeError read_tls_protocols(RedisReading& reading, const Option& option, std::
 }
 
 MaybeError read_pubsub_default(RedisReading& reading, const Option& option, std::string_view text) {
-  if (to_lower(text) == "allchannels") {
+  if (lower_case(text) == "allchannels") {
     reading.warnings.emplace_back(
         "acl-pubsub-default applies only to the users of `user` lines and the aclfile: give ACL "
         "SETUSER the rule allchannels");
@@ -227,7 +228,7 @@ void add_refusals(Rows& rows) {
   for (const Unsafe& each : kUnsafe) {
     Value value = fact(each.shown);
     value.parse = [&each](Config&, std::string_view text) -> MaybeError {
-      if (text.empty() || to_lower(text) == each.harmless) return std::nullopt;
+      if (text.empty() || lower_case(text) == each.harmless) return std::nullopt;
       return ValueError{"", each.advice};
     };
     for (const std::string& name : split_words(each.names))

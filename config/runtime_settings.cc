@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "base/glob.h"
+#include "base/letter_case.h"
 #include "base/replace_file.h"
 #include "config/read_file.h"
 #include "config/redis_reading.h"
@@ -57,7 +58,7 @@ std::vector<std::pair<std::string, std::string>> RuntimeSettings::get(
     }
     const Glob glob(pattern, true);
     // Wider patterns list each option once, under its usual name.
-    const bool wants_nested = config::to_lower(pattern).starts_with("raft.watch");
+    const bool wants_nested = lower_case(pattern).starts_with("raft.watch");
     for (const Option& option : config::options()) {
       if (glob.matches(option.config_name)) add(option, option.config_name);
       if (!wants_nested) continue;

@@ -2,20 +2,14 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
+
 namespace kvorum::config {
 
 std::filesystem::path whole_path(const std::string& path) {
   std::error_code error;
   const std::filesystem::path whole = std::filesystem::absolute(path, error).lexically_normal();
   return whole.has_filename() ? whole : whole.parent_path();
-}
-
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& byte : lower) {
-    if (byte >= 'A' && byte <= 'Z') byte = static_cast<char>(byte + 32);
-  }
-  return lower;
 }
 
 // Optimal string alignment distance. Only three rows of the table are needed.
@@ -43,11 +37,11 @@ std::string nearest(std::string_view name, const std::vector<std::string>& candi
   // Longer names are not misspellings, and computing the distance takes quadratic time.
   constexpr size_t kNameBytesMax = 100;
   if (name.empty() || name.size() > kNameBytesMax) return {};
-  const std::string wanted = to_lower(name);
+  const std::string wanted = lower_case(name);
   std::string best;
   size_t best_distance = wanted.size() / 3 + 2;
   for (const std::string& candidate : candidates) {
-    size_t distance = edit_distance(wanted, to_lower(candidate));
+    size_t distance = edit_distance(wanted, lower_case(candidate));
     if (distance >= best_distance) continue;
     best_distance = distance;
     best = candidate;

@@ -14,9 +14,6 @@ inline constexpr std::string_view kNameCharacters = "abcdefghijklmnopqrstuvwxyz0
 // Absolute, without dots and without a slash at its end.
 std::filesystem::path whole_path(const std::string& path);
 
-// ASCII letters only.
-std::string to_lower(std::string_view text);
-
 // The number of letters to insert, remove, replace or swap to turn one into the other.
 size_t edit_distance(std::string_view left, std::string_view right);
 

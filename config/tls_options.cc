@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/text.h"
 
@@ -12,7 +13,7 @@ namespace {
 Value tls_versions() {
   Value value = list(FIELD(tls.protocols));
   value.parse = [](Config& config, std::string_view words) -> MaybeError {
-    std::vector<std::string> versions = split_words(to_lower(words));
+    std::vector<std::string> versions = split_words(lower_case(words));
     const auto known = [](const std::string& name) {
       return name == "tlsv1.2" || name == "tlsv1.3";
     };

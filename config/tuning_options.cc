@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/letter_case.h"
 #include "config/option_rows.h"
 #include "config/text.h"
 
@@ -219,7 +220,7 @@ ValueError none_of(const std::string& choices) {
 
 Value remembered_flags(const std::string& name, const char* initial, const std::string& choices) {
   return remembered_text(name, initial, [choices](std::string_view text) -> MaybeError {
-    const std::vector<std::string> given = split_words(to_lower(text));
+    const std::vector<std::string> given = split_words(lower_case(text));
     const auto is_known = [known = split_words(choices)](const std::string& word) {
       return std::ranges::count(known, word) > 0;
     };
@@ -296,8 +297,8 @@ Value remembered_choice(const std::string& name, const std::string& initial,
                         const std::string& choices) {
   Value value = remembered_text(name, initial);
   value.parse = [choices, keep = value.parse](Config& config, std::string_view text) -> MaybeError {
-    if (std::ranges::count(split_words(choices), to_lower(text)) == 0) return none_of(choices);
-    return keep(config, to_lower(text));
+    if (std::ranges::count(split_words(choices), lower_case(text)) == 0) return none_of(choices);
+    return keep(config, lower_case(text));
   };
   return value;
 }

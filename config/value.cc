@@ -6,6 +6,7 @@
 #include <charconv>
 #include <limits>
 
+#include "base/letter_case.h"
 #include "base/plain_name.h"
 #include "config/text.h"
 
@@ -63,7 +64,7 @@ std::optional<int64_t> parse_bytes(std::string_view text) {
   size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
   std::optional<int64_t> count = parse_integer(text.substr(0, digits));
   if (!count) return std::nullopt;
-  std::string suffix = to_lower(text.substr(digits));
+  std::string suffix = lower_case(text.substr(digits));
   for (const Unit& unit : kUnits) {
     if (unit.name != suffix) continue;
     if (*count > std::numeric_limits<int64_t>::max() / unit.bytes) return std::nullopt;
@@ -181,9 +182,9 @@ Value make_choice(const Getter& get, const Setter& set,
     return found == names.end() ? std::string() : found->first;
   };
   auto parse = [=](Config& config, std::string_view text) -> MaybeError {
-    std::string wanted = to_lower(text);
+    std::string wanted = lower_case(text);
     for (const auto& [name, value] : names) {
-      if (to_lower(name) != wanted) continue;
+      if (lower_case(name) != wanted) continue;
       set(config, value);
       return std::nullopt;
     }
@@ -196,7 +197,7 @@ Value make_choice(const Getter& get, const Setter& set,
 
 Value yes_no(BoolField field) {
   auto parse = [=](Config& config, std::string_view text) -> MaybeError {
-    std::string word = to_lower(text);
+    std::string word = lower_case(text);
     bool yes = word == "yes" || word == "true" || word == "on";
     if (!yes && word != "no" && word != "false" && word != "off") {
       return ValueError{"true or false", "argument must be 'yes' or 'no'"};
@@ -370,7 +371,7 @@ Value limits_by_class(const std::vector<std::pair<std::string, LimitField>>& cla
     Config changed = config;
     for (size_t at = 0; at < words.size(); at += 4) {
       auto found = std::find_if(classes.begin(), classes.end(), [&](const auto& entry) {
-        return entry.first == to_lower(words[at]);
+        return entry.first == lower_case(words[at]);
       });
       if (found == classes.end()) {
         return error("Invalid client class specified in buffer limit configuration.");
@@ -408,7 +409,7 @@ Value notify_flags(NotifyField field) {
 Value fact(const std::string& value) {
   auto write = [value](const Config&) { return value; };
   auto parse = [value](Config&, std::string_view text) -> MaybeError {
-    if (to_lower(text) == value) return std::nullopt;
+    if (lower_case(text) == value) return std::nullopt;
     return ValueError{fmt::format("'{}', which cannot be changed", value),
                       "can't set immutable config"};
   };

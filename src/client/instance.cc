@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "base/sip_hash.h"
 
@@ -68,7 +69,7 @@ Status set_host(Endpoint& endpoint, std::string_view host) {
 Result<Endpoint> parse_location(std::string_view text) {
   Endpoint endpoint;
   if (const size_t mark = text.find("://"); mark != std::string_view::npos) {
-    endpoint.scheme = ascii_lower(text.substr(0, mark));
+    endpoint.scheme = lower_case(text.substr(0, mark));
     text.remove_prefix(mark + 3);
     text = text.substr(0, text.find_first_of("/?#"));
     text.remove_prefix(text.rfind('@') + 1);
@@ -114,7 +115,7 @@ Result<Endpoint> parse_object(std::string_view text, bool& from_consul) {
   std::string host;
   std::string port;
   for (const auto& [key, value] : object.items()) {
-    const std::string name = ascii_lower(key);
+    const std::string name = lower_case(key);
     const bool names_host = name == "address" || name == "addr" || name == "ip";
     if (value.is_string() && (name == "host" || (names_host && host.empty()))) {
       host = value.get<std::string>();
@@ -142,14 +143,14 @@ bool is_nested_setting(std::string_view path, const Endpoint& endpoint) {
   const size_t first = path.find('/');
   const size_t last = path.rfind('/');
   if (last - first < 2) return false;
-  const std::string folders = ascii_lower(path.substr(first, last - first + 1));
+  const std::string folders = lower_case(path.substr(first, last - first + 1));
   const auto is_in = [&](std::string_view folder) {
     return folders.find(fmt::format("/{}/", folder)) != std::string::npos;
   };
   const auto begins_scheme = [&](std::string_view name) {
     return endpoint.scheme.starts_with(name);
   };
-  const auto is_in_service = [service = ascii_lower(path.substr(0, first))](std::string_view word) {
+  const auto is_in_service = [service = lower_case(path.substr(0, first))](std::string_view word) {
     return service.find(word) != std::string::npos;
   };
   const bool is_database = std::ranges::any_of(kDatabaseSchemes, is_in_service) ||
@@ -159,14 +160,6 @@ bool is_nested_setting(std::string_view path, const Endpoint& endpoint) {
 }
 
 }  // namespace
-
-std::string ascii_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
 
 std::string Endpoint::text() const {
   if (port == 0) return host;
@@ -225,7 +218,7 @@ bool is_index(std::string_view path) {
 }
 
 std::string default_instance_name(const Endpoint& endpoint) {
-  std::string name = ascii_lower(endpoint.host);
+  std::string name = lower_case(endpoint.host);
   if (endpoint.port != 0) name += fmt::format("-{}", endpoint.port);
   std::ranges::replace_if(
       name, [](char c) { return c == '.' || c == ':'; }, '-');
@@ -245,7 +238,7 @@ bool is_plain_name(std::string_view text) {
 std::string label_for(std::string_view text) {
   constexpr size_t kResemblingBytesMax = 40;
   std::string label;
-  for (const char c : ascii_lower(text)) {
+  for (const char c : lower_case(text)) {
     if (label.size() == kResemblingBytesMax) break;
     if (is_letter_or_digit(c)) {
       label += c;

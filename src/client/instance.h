@@ -58,7 +58,6 @@ bool is_index(std::string_view path);
 std::string default_instance_name(const Endpoint& endpoint);
 
 // Names of services, tags and hosts match in any letter case.
-std::string ascii_lower(std::string_view text);
 // Letters, digits, - and _ in labels of 1 to 63 bytes.
 bool is_plain_name(std::string_view text);
 // One plain label that resembles `text`, and differs for different texts.

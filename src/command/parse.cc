@@ -11,21 +11,15 @@
 #include <limits>
 
 #include "base/check.h"
+#include "base/letter_case.h"
 #include "state/keyspace.h"
 
 namespace kvorum::command {
 
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 bool is_word(std::string_view text, std::string_view word) {
   return text.size() == word.size() &&
-         std::equal(text.begin(), text.end(), word.begin(), [](char c, char lower) {
-           return (c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c) == lower;
-         });
+         std::equal(text.begin(), text.end(), word.begin(),
+                    [](char c, char lower) { return lower_letter(c) == lower; });
 }
 
 std::optional<int64_t> parse_integer(std::string_view text) {

@@ -30,7 +30,6 @@ inline constexpr std::string_view kTooLong =
 
 // Ignores the case of `text`. `word` is lower-case ASCII.
 bool is_word(std::string_view text, std::string_view word);
-std::string lower_case(std::string_view text);
 
 // Whether the name of a channel is reserved for watches, so that nobody can publish there.
 inline bool is_watch_channel(std::string_view name) {

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "base/check.h"
+#include "base/letter_case.h"
 #include "command/parse.h"
 #include "state/database.h"
 #include "state/work_limits.h"
@@ -15,17 +16,13 @@ namespace kvorum::command {
 
 namespace {
 
-char fold(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
-}
-
 // A name in lower case. It needs no heap memory, because every command is looked up with one.
 class FoldedName {
  public:
   // False if the name is too long for any row.
   bool append(std::string_view text) {
     if (text.size() > bytes_.size() - size_) return false;
-    std::transform(text.begin(), text.end(), bytes_.begin() + size_, fold);
+    std::transform(text.begin(), text.end(), bytes_.begin() + size_, lower_letter);
     size_ += text.size();
     return true;
   }
@@ -166,7 +163,8 @@ namespace {
 
 std::vector<std::string_view> keys_after(std::string_view keyword, int from, Args args) {
   size_t at = 1;
-  while (at < args.size() && !std::ranges::equal(args[at], keyword, {}, fold, fold)) {
+  while (at < args.size() &&
+         !std::ranges::equal(args[at], keyword, {}, lower_letter, lower_letter)) {
     at += is_word(args[at], "group") ? 3 : 1;  // a group or consumer may be named like the keyword
   }
   if (at >= args.size() || at < static_cast<size_t>(from)) return {};

@@ -8,6 +8,8 @@
 #include <cctype>
 #include <utility>
 
+#include "base/letter_case.h"
+
 namespace kvorum::net {
 
 namespace {
@@ -33,12 +35,6 @@ constexpr HttpError kBadVersion{505, "unknown protocol version; use HTTP/1.1"};
 
 std::string_view std_view(beast::string_view text) {
   return {text.data(), text.size()};
-}
-
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
 }
 
 HttpError explain(const beast::error_code& code, const HttpError& otherwise) {
@@ -105,7 +101,7 @@ class HttpParser::Message final : public beast::http::basic_parser<true> {
   void on_field_impl(beast::http::field, Text name, Text value, Code&) override {
     if (owner_.progress_ != Progress::kHead) return;
     const auto [place, first] =
-        owner_.request_.headers.try_emplace(in_lower_case(std_view(name)), std_view(value));
+        owner_.request_.headers.try_emplace(lower_case(std_view(name)), std_view(value));
     if (!first) place->second.append(", ").append(std_view(value));
     owner_.field_bytes_ += name.size() + value.size() + (first ? kFieldOverheadBytes : 0);
   }
@@ -194,14 +190,14 @@ void HttpParser::check_head() {
     if (!message_->chunked() || framing_.version_1_0 || headers.contains("content-length")) {
       return refuse(kBadLength);
     }
-    if (in_lower_case(request_.header("transfer-encoding")) != "chunked") return refuse(kBadCoding);
+    if (lower_case(request_.header("transfer-encoding")) != "chunked") return refuse(kBadCoding);
   }
   if (request_.method.empty()) return refuse(kBadMethod);
   // RFC 9112 3.2. A missing host is left to the routes, because probes often send none.
   if (request_.header("host").find(',') != std::string_view::npos) return refuse(kTwoHosts);
   if (!message_->authority.empty()) headers["host"] = message_->authority;
   if (framing_.version_1_0 || request_.header("expect").empty()) return;
-  if (in_lower_case(request_.header("expect")) != "100-continue") return refuse(kBadExpect);
+  if (lower_case(request_.header("expect")) != "100-continue") return refuse(kBadExpect);
   framing_.expects_continue = true;
 }
 

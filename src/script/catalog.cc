@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/bytes.h"
+#include "base/letter_case.h"
 #include "script/digest.h"
 #include "script/program.h"
 #include "state/collection/stored.h"

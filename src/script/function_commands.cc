@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "base/glob.h"
+#include "base/letter_case.h"
 #include "rdb/codec.h"
 #include "script/catalog.h"
 #include "script/digest.h"

@@ -2,16 +2,13 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "command/parse.h"
 
 namespace kvorum::script {
 namespace {
 
 constexpr std::string_view kSpaces = " \t\r";
-
-char lower_letter(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
 
 // Removes the first word from `text`, and the separators after it.
 std::string_view take_word(std::string_view& text, std::string_view separators) {

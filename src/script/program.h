@@ -62,6 +62,4 @@ inline constexpr std::string_view kInvalidName =
     "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least "
     "one character long";
 
-using command::lower_case;
-
 }  // namespace kvorum::script

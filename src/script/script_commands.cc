@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "script/catalog.h"
 #include "script/commands.h"
 #include "script/digest.h"

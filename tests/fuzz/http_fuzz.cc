@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/glob.h"
+#include "base/letter_case.h"
 #include "base/utf8.h"
 #include "client/event.h"
 #include "frontend/http/conditions.h"

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/letter_case.h"
 #include "cli/agent/local_request.h"
 #include "frontend/consul/replies.h"
 #include "frontend/http/cross_site.h"
@@ -23,7 +24,7 @@ std::string with_node(std::string body, const std::string& node) {
   if (!json || !json->is_object() || !consul::Fields(*json, error).text("Node").empty())
     return body;
   std::erase_if(json->get_ref<consul::Json::object_t&>(),
-                [](const auto& member) { return client::ascii_lower(member.first) == "node"; });
+                [](const auto& member) { return lower_case(member.first) == "node"; });
   (*json)["Node"] = node;
   return error.empty() ? consul::text_of(*json) : body;
 }

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/letter_case.h"
+
 namespace kvorum::client {
 
 namespace {
@@ -178,8 +180,8 @@ void Registry::link_states(Record& record) {
 RegistryNode& Registry::make_node(std::string_view name) {
   const auto [found, is_new] = nodes_.try_emplace(std::string(name));
   found->second.name = found->first;
-  if (is_new && ascii_lower(name) != name) {
-    capitalized_nodes_.emplace(ascii_lower(name), found->first);
+  if (is_new && lower_case(name) != name) {
+    capitalized_nodes_.emplace(lower_case(name), found->first);
   }
   return found->second;
 }
@@ -195,7 +197,7 @@ void Registry::list(const Record& record) {
   node.instances.emplace(record.id, &record);
   instances_by_address_.insert(&record);
   ++made(node.services, record.service);
-  services_[ascii_lower(record.service)].insert(&record);
+  services_[lower_case(record.service)].insert(&record);
   ServiceSummary& summary = made(summary_, record.service);
   ++summary.instances;
   for (const std::string_view tag : record.tags) ++made(summary.tags, tag);
@@ -214,7 +216,7 @@ void Registry::unlist(const Record& record) {
     erase_from(node.instances, record.id, record);
     instances_by_address_.erase(&record);
     count_down(node.services, record.service);
-    const auto service = services_.find(ascii_lower(record.service));
+    const auto service = services_.find(lower_case(record.service));
     service->second.erase(&record);
     if (service->second.empty()) services_.erase(service);
     const auto summary = summary_.find(record.service);
@@ -222,7 +224,7 @@ void Registry::unlist(const Record& record) {
     if (--summary->second.instances == 0) summary_.erase(summary);
   }
   if (node.is_common || node.record != nullptr || !node.instances.empty()) return;
-  capitalized_nodes_.erase({ascii_lower(node.name), node.name});
+  capitalized_nodes_.erase({lower_case(node.name), node.name});
   nodes_.erase(home);
 }
 
@@ -272,7 +274,7 @@ std::vector<const Record*> Registry::nodes_at(std::string_view address) const {
 }
 
 const Records& Registry::instances_of(std::string_view service) const {
-  const auto found = services_.find(ascii_lower(service));
+  const auto found = services_.find(lower_case(service));
   return found == services_.end() ? none_ : found->second;
 }
 

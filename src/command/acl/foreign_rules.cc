@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "command/introspection/key_specs.h"
 #include "command/parse.h"
 

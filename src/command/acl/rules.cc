@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "command/acl/user.h"
 #include "command/introspection/categories.h"

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "command/acl/foreign_rules.h"
 #include "command/introspection/key_specs.h"
 

@@ -7,6 +7,8 @@
 #include <optional>
 #include <span>
 
+#include "base/letter_case.h"
+
 namespace kvorum::command {
 
 namespace {
@@ -61,12 +63,6 @@ Argument value_argument(std::string_view word) {
 bool is_token(std::string_view word) {
   return std::ranges::none_of(word, [](unsigned char c) { return std::islower(c) != 0; }) &&
          std::ranges::any_of(word, [](unsigned char c) { return std::isupper(c) != 0; });
-}
-
-std::string lower(std::string_view word) {
-  std::string text(word);
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
 }
 
 std::vector<std::string_view> split(std::string_view syntax) {
@@ -139,7 +135,7 @@ class SyntaxParser {
     if (has_value && !is_token(words_.front())) {
       argument = value_argument(take());
     } else {
-      argument.name = lower(word);
+      argument.name = lower_case(word);
       argument.type = ArgumentType::kPureToken;
     }
     argument.token = word;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/letter_case.h"
 #include "command/families.h"
 #include "command/strings/string_access.h"
 #include "command/types/bits.h"

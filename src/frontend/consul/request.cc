@@ -6,6 +6,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "frontend/http/request_text.h"
 
@@ -22,7 +23,7 @@ Token token_of(const net::HttpRequest& http, std::string_view parameter) {
     if (const auto basic = http::parse_basic(authorization)) {
       return {basic->user, basic->password, true};
     }
-    if (http::lower_case(http::take_until(authorization, ' ')) == "bearer") {
+    if (lower_case(http::take_until(authorization, ' ')) == "bearer") {
       text = http::trimmed(authorization);
     }
   }

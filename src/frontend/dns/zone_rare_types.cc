@@ -6,6 +6,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
@@ -198,8 +199,7 @@ class RareFields {
     const uint32_t protocol = skip("tcp") ? 6 : skip("udp") ? 17 : number(UINT8_MAX);
     std::string bits;
     while (status_ && !words_.empty()) {
-      std::string name(one().front());
-      for (char& c : name) c = static_cast<char>(std::tolower(static_cast<uint8_t>(c)));
+      const std::string name = lower_case(one().front());
       std::optional<uint16_t> port = parse_number<uint16_t>(name);
       if (const servent* service = port ? nullptr : getservbyname(name.c_str(), nullptr)) {
         port = ntohs(static_cast<uint16_t>(service->s_port));

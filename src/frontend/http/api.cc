@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/letter_case.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::http {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "frontend/http/cross_site.h"
 #include "frontend/http/request_text.h"
 

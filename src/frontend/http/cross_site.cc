@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "frontend/http/request_text.h"
 

@@ -7,6 +7,8 @@
 #include <charconv>
 #include <cstdint>
 
+#include "base/letter_case.h"
+
 namespace kvorum::http {
 
 namespace {
@@ -121,14 +123,6 @@ std::string_view trimmed(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r\n";
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(kSpace)));
   return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
 }
 
 std::string_view take_until(std::string_view& text, char separator) {

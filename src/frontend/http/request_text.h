@@ -31,7 +31,6 @@ std::optional<std::string> decode_base64(std::string_view text);
 std::optional<std::string> decode_escapes(std::string_view text, char plus_means = ' ');
 
 std::string_view trimmed(std::string_view text);
-std::string lower_case(std::string_view text);
 // Removes and returns the text before the first separator, or all of it. Drops the separator.
 std::string_view take_until(std::string_view& text, char separator);
 

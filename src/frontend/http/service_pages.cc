@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "client/event.h"
 #include "frontend/http/node_calls.h"

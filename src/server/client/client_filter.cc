@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/bytes.h"
+#include "base/letter_case.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
 #include "server/client/client_lines.h"
@@ -90,7 +91,7 @@ bool has_property(const FilteredClient& client, const ClientProperty& property,
 }
 
 Result<std::string> parse_client_type(std::string_view word) {
-  std::string type = lower(word);
+  std::string type = lower_case(word);
   if (type == "slave") type = "replica";
   if (type == "primary") type = "master";
   if (std::ranges::count(kClientTypes, type) == 0)
@@ -128,7 +129,7 @@ Result<ClientFilter> ClientFilter::parse(command::Args options, uint32_t databas
                                          const FunctionRef<bool(std::string_view)>& is_user) {
   ClientFilter filter;
   for (size_t i = 0; i < options.size();) {
-    const std::string option = lower(options[i++]);
+    const std::string option = lower_case(options[i++]);
     if (i == options.size()) return fail("ERR syntax error");
     if (option == "skipme" && (same_word(options[i], "yes") || same_word(options[i], "no"))) {
       filter.skips_asker_ = same_word(options[i++], "yes");

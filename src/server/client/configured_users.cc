@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "command/acl/user.h"
 #include "config/read_file.h"
 #include "config/text.h"
@@ -45,7 +46,7 @@ std::string with_all_channels(std::string_view lines) {
   std::string text;
   while (!lines.empty()) {
     const std::string_view line = without_blanks(take_line(lines));
-    const std::vector<std::string> words = config::split_words(config::to_lower(line));
+    const std::vector<std::string> words = config::split_words(lower_case(line));
     const bool has_rule = std::ranges::any_of(words, [](const std::string& word) {
       return word.starts_with('&') || word == "resetchannels";
     });

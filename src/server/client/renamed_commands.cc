@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/letter_case.h"
 #include "command/acl/user.h"
 #include "config/text.h"
 
@@ -15,7 +16,7 @@ RenamedCommands::RenamedCommands(const Config::Redis& options) {
 }
 
 bool RenamedCommands::translate(command::Args& args) {
-  const auto found = usual_names_.find(config::to_lower(args[0]));
+  const auto found = usual_names_.find(lower_case(args[0]));
   if (found == usual_names_.end()) return true;
   if (found->second.empty()) return false;
   args_.assign(args.begin(), args.end());

@@ -3,6 +3,7 @@
 #include <openssl/rand.h>
 
 #include "base/feature_level.h"
+#include "base/letter_case.h"
 #include "base/replace_file.h"
 #include "command/introspection/categories.h"
 #include "command/parse.h"
@@ -152,7 +153,7 @@ void acl_whoami(ClientContext& client, Args) {
 void acl_cat(ClientContext& client, Args args) {
   if (!has_one_option_at_most(client, args)) return;
   if (args.size() == 2) return write_bulks(command::category_names(), client.reply());
-  const std::string category = fmt::format("@{}", command::lower_case(args[2].substr(0, 128)));
+  const std::string category = fmt::format("@{}", lower_case(args[2].substr(0, 128)));
   if (!command::is_category(category)) {
     return client.reply().error(fmt::format("ERR Unknown category '{}'", args[2].substr(0, 128)));
   }

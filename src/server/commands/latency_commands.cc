@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/letter_case.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/loop_group.h"
@@ -113,7 +114,7 @@ std::vector<const CommandSpec*> chosen_rows(const command::CommandTable& table, 
     for (const CommandSpec* row : table.rows()) add(*row);
   }
   for (std::string_view name : names) {
-    if (const CommandSpec* row = table.find_name(lower(name))) add(*row);
+    if (const CommandSpec* row = table.find_name(lower_case(name))) add(*row);
   }
   return rows;
 }

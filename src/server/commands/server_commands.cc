@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/letter_case.h"
 #include "command/parse.h"
 #include "net/connection.h"
 #include "replica/snapshotter.h"
@@ -30,7 +31,7 @@ using command::CommandSpec;
 
 void info(ClientContext& client, Args args) {
   InfoRequest request;
-  for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower(arg));
+  for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower_case(arg));
   NodeServices& node = client.node();
   if (shows_role(request)) request.topology = client.loop().wind_down().show_role(client.session());
   // Counts from a view that was lost are still good enough to show.

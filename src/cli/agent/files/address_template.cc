@@ -16,6 +16,7 @@
 #include <span>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "cli/agent/files/words.h"
 #include "config/read_file.h"
@@ -129,7 +130,7 @@ Result<Filter> has_flags(std::string_view list) {
   if (list == "default-route") return &InterfaceAddress::has_default_route;
   unsigned wanted = 0;
   std::vector<std::pair<Filter, bool>> tests;
-  for (const std::string& name : split_at(in_lower_case(list), "|")) {
+  for (const std::string& name : split_at(lower_case(list), "|")) {
     if (bits.contains(name)) {
       wanted |= bits.at(name);
     } else if (const auto found = properties.find(name); found != properties.end()) {
@@ -175,7 +176,7 @@ Result<Filter> filter_of(const std::string& selector, const std::string& value) 
     return [bits](const InterfaceAddress& each) { return each.prefix_bits == *bits; };
   }
   if (selector != "type") return fail("the selector {} is not supported", selector);
-  return [types = split_at(in_lower_case(value), "|")](const InterfaceAddress& each) {
+  return [types = split_at(lower_case(value), "|")](const InterfaceAddress& each) {
     return std::ranges::any_of(types, [&](const std::string& type) {
       return type == "ip" || type == (is_ipv6(each) ? "ipv6" : "ipv4");
     });
@@ -197,7 +198,7 @@ Result<std::string> sort_key(std::string_view key, const InterfaceAddress& each)
 }
 
 Status sort_by(const std::string& list, Interfaces& chosen) {
-  std::vector<std::string> keys = split_at(in_lower_case(list), ", ");
+  std::vector<std::string> keys = split_at(lower_case(list), ", ");
   std::ranges::reverse(keys);
   for (std::string_view key : keys) {
     const bool descends = key.starts_with('-');
@@ -272,7 +273,7 @@ class Pipeline {
   Status apply(const Call& call) {
     if (text_ || call.size() < 2) return unknown(call);
     const std::string& name = call[0];
-    const std::string first = in_lower_case(call[1]);
+    const std::string first = lower_case(call[1]);
     const bool has_two = call.size() == 3;
     if (has_two && (name == "include" || name == "exclude")) {
       return filter_of(first, call[2]).map([&](const Filter& filter) {

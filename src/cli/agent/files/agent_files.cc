@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "cli/agent/files/meaning.h"
 #include "cli/agent/files/registrations.h"
 #include "cli/agent/files/words.h"
@@ -26,7 +27,7 @@ Result<std::vector<std::string>> files_at(const std::string& path,
     for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
       const std::string name = entry->path().string();
       std::error_code reported_when_read;
-      if (!is_agent_file(in_lower_case(name)) || entry->is_directory(reported_when_read)) continue;
+      if (!is_agent_file(lower_case(name)) || entry->is_directory(reported_when_read)) continue;
       if (is_agent_file(name)) {
         files.push_back(name);
       } else {

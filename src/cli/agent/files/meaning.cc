@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/file_text.h"
+#include "base/letter_case.h"
 #include "cli/agent/files/words.h"
 #include "client/instance.h"
 #include "frontend/consul/request.h"
@@ -99,8 +100,8 @@ class Meaning {
 
   void read_node() {
     files_.node_name = without_blanks(merged_.text("node_name"));
-    files_.node_id = in_lower_case(merged_.text("node_id"));
-    files_.datacenter = in_lower_case(merged_.text("datacenter"));
+    files_.node_id = lower_case(merged_.text("node_id"));
+    files_.datacenter = lower_case(merged_.text("datacenter"));
     if (files_.datacenter.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") !=
         std::string::npos) {
       reject("datacenter", "may have only letters, digits, - and _");
@@ -171,7 +172,7 @@ class Meaning {
   }
 
   void read_domain(std::string_view name, std::string& domain) {
-    std::string given = in_lower_case(merged_.text(name));
+    std::string given = lower_case(merged_.text(name));
     if (given.empty()) return;
     if (given.ends_with('.')) given.pop_back();
     if (given.starts_with('.')) given.erase(0, 1);

@@ -1,5 +1,6 @@
 #include "cli/agent/files/merged.h"
 
+#include "base/letter_case.h"
 #include "cli/agent/files/shapes.h"
 #include "cli/agent/files/words.h"
 
@@ -82,7 +83,7 @@ Status Merged::add(const std::string& file, const Json& settings,
 Status Merged::add_section(const std::string& file, const std::string& prefix, const Json& section,
                            std::vector<std::string>& warnings) {
   for (const auto& [key, value] : section.get_ref<const Json::object_t&>()) {
-    const std::string name = prefix + in_lower_case(key);
+    const std::string name = prefix + lower_case(key);
     if (value.is_null() || is_among(name, "service services check checks")) continue;
     const auto* row = std::ranges::find_if(kReadSettings,
                                            [&](auto& each) { return is_among(name, each.second); });

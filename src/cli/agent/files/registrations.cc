@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "base/letter_case.h"
 #include "cli/agent/files/shapes.h"
 #include "cli/agent/files/words.h"
 
@@ -36,7 +37,7 @@ constexpr FieldGroup kWeightFields[] = {{Shape::kCount, "Passing Warning"}};
 constexpr FieldGroup kAddressFields[] = {{Shape::kText, "Address"}, {Shape::kCount, "Port"}};
 
 std::string bare_name(std::string_view name) {
-  std::string bare = in_lower_case(name);
+  std::string bare = lower_case(name);
   std::erase(bare, '_');
   return bare;
 }
@@ -77,9 +78,8 @@ class Registrations {
     for (const auto& [key, value] : block.get_ref<const Json::object_t&>()) {
       const std::string bare = bare_name(key);
       if (value.is_null() || is_among(bare, nested)) continue;
-      const auto group = std::ranges::find_if(groups, [&](const FieldGroup& each) {
-        return is_among(bare, in_lower_case(each.names));
-      });
+      const auto group = std::ranges::find_if(
+          groups, [&](const FieldGroup& each) { return is_among(bare, lower_case(each.names)); });
       if (group == groups.end()) {
         files_.warnings.push_back(
             fmt::format("{}: {}.{} is ignored: kvorum has no such field", file_, path, key));
@@ -87,7 +87,7 @@ class Registrations {
       }
       const std::vector<std::string> names = split_at(group->names, " ");
       Result<Json> field = shaped(fmt::format("{}.{}", path, key), value, group->shape);
-      if (field) body[*std::ranges::find(names, bare, in_lower_case)] = std::move(*field);
+      if (field) body[*std::ranges::find(names, bare, lower_case)] = std::move(*field);
       if (!field) reject(field.error());
     }
   }

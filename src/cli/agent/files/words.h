@@ -8,14 +8,6 @@
 
 namespace kvorum::cli::agent {
 
-inline std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
 // Leaves out empty parts.
 inline std::vector<std::string> split_at(std::string_view text, std::string_view separators) {
   std::vector<std::string> parts;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "frontend/consul/logins.h"
 #include "frontend/consul/registry/plans.h"
 
@@ -11,7 +12,7 @@ namespace kvorum::consul::agents {
 std::string node_name_for(const client::Registry& registry, const std::string& full_name) {
   for (const std::string& name : {full_name.substr(0, full_name.find('.')), full_name}) {
     const bool is_number = name.find_first_not_of("0123456789.") == std::string::npos;
-    if (is_number || client::ascii_lower(name) == "localhost") continue;
+    if (is_number || lower_case(name) == "localhost") continue;
     const client::RegistryNode* node = registry.node(name);
     if (node == nullptr || node->caller_name() == full_name) return name;
     // Instances that have outlasted their node's record.

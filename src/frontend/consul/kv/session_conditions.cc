@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "frontend/consul/registry/caller.h"
 
 namespace kvorum::consul {
@@ -72,7 +73,7 @@ std::vector<SessionCondition> conditions_of(const Session& session) {
 void bind_session(Session& session, const client::Registry& registry, const Machine& machine,
                   const Rights& rights) {
   const std::string& common = registry.layout().common_node;
-  const bool names_common = client::ascii_lower(session.node) == client::ascii_lower(common);
+  const bool names_common = lower_case(session.node) == lower_case(common);
   // An agent names its node, and that name may be the address from which it calls.
   const client::RegistryNode* named = registry.node(session.node);
   const bool is_own_name = session.node == machine.node() ||

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/letter_case.h"
 #include "client/fetch.h"
 #include "frontend/consul/exchange.h"
 #include "frontend/consul/kv/invalidator.h"
@@ -284,7 +285,7 @@ void SessionPart::info(Exchange& exchange) {
 }
 
 void SessionPart::list_of_node(Exchange& exchange) {
-  list(exchange, http::lower_case(exchange.argument()));
+  list(exchange, lower_case(exchange.argument()));
 }
 
 void SessionPart::list(Exchange& exchange, const std::optional<std::string>& node) {
@@ -292,7 +293,7 @@ void SessionPart::list(Exchange& exchange, const std::optional<std::string>& nod
   net::ReplyBody body(exchange.memory());
   std::string& json = body.text() = "[";
   for (const auto& [id, known] : known_) {
-    if (!known.session || (node && http::lower_case(known.session->node_name()) != *node)) continue;
+    if (!known.session || (node && lower_case(known.session->node_name()) != *node)) continue;
     if (!exchange.rights().may_read(records_ + id)) continue;
     if (!body.fits()) break;
     if (json.back() != '[') json += ',';

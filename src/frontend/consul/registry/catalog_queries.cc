@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/registry/definitions.h"
 #include "frontend/consul/registry/query.h"
@@ -15,7 +16,7 @@ namespace {
 // Tries both cases of each letter, as far as some node's name begins so.
 const Node* node_in_any_case(const ByName<Node>& nodes, std::string_view name) {
   std::vector<std::string> starts(1);
-  for (const char lower : client::ascii_lower(name)) {
+  for (const char lower : lower_case(name)) {
     std::vector<std::string> longer;
     const auto extend = [&](std::string start) {
       const auto next = nodes.lower_bound(start);
@@ -89,7 +90,7 @@ CatalogQuery::CatalogQuery(const Question& question) : Query(question) {
 
 void CatalogQuery::read_tags() {
   for (const std::string_view tag : replier_.request().all("tag")) {
-    if (!tag.empty()) tags_.push_back(http::lower_case(tag));
+    if (!tag.empty()) tags_.push_back(lower_case(tag));
   }
 }
 
@@ -112,7 +113,7 @@ bool CatalogQuery::blocks(std::string_view counted, std::string_view awaited, bo
 bool CatalogQuery::selects(const Record& record) {
   for (const std::string& wanted : tags_) {
     const auto matches = [&](std::string_view tag) {
-      return tag.size() == wanted.size() && http::lower_case(tag) == wanted;
+      return tag.size() == wanted.size() && lower_case(tag) == wanted;
     };
     if (std::ranges::none_of(record.tags, matches)) return false;
   }
@@ -148,7 +149,7 @@ void CatalogQuery::finish_list(FunctionRef<void()> add_all) {
 std::vector<const Record*> CatalogQuery::instances() const {
   const client::Records& stored = registry_.instances_of(argument_);
   std::vector<const Record*> all(stored.begin(), stored.end());
-  if (client::ascii_lower(argument_) != client::kServerService) return all;
+  if (lower_case(argument_) != client::kServerService) return all;
   for (const auto& [node, server] : registry_.servers()) all.push_back(server.get());
   std::ranges::sort(all, client::ByNodeAndId());
   return all;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "client/check_address.h"
 #include "client/instance.h"
 #include "frontend/consul/registry/model.h"
@@ -91,7 +92,7 @@ uint64_t milliseconds_in(const Fields& fields, std::string_view name) {
 }  // namespace
 
 std::optional<bool> flag_of(const Request& request, std::string_view name) {
-  const std::string value = http::lower_case(request.get(name));
+  const std::string value = lower_case(request.get(name));
   if (value.empty()) return request.has(name);
   if (value == "1" || value == "t" || value == "true") return true;
   if (value == "0" || value == "f" || value == "false") return false;
@@ -268,7 +269,7 @@ std::string Definitions::target_of(std::string target) const {
 
 void Definitions::read_http(const Fields& fields, Json::object_t& stored) {
   const std::string url = fields.text("HTTP");
-  const std::string lower = http::lower_case(url);
+  const std::string lower = lower_case(url);
   if (!lower.starts_with("http://") && !lower.starts_with("https://")) {
     reject("Invalid check: HTTP must be a URL that begins with http:// or https://");
   }

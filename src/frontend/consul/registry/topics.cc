@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/letter_case.h"
 #include "base/sip_hash.h"
 
 namespace kvorum::consul::registry {
@@ -36,11 +37,11 @@ bool has_any_check(const Record& record) {
 }  // namespace
 
 std::string service_topic(std::string_view service) {
-  return fmt::format("registry service {}", client::ascii_lower(service));
+  return fmt::format("registry service {}", lower_case(service));
 }
 
 std::string node_topic(std::string_view node) {
-  return fmt::format("registry node {}", client::ascii_lower(node));
+  return fmt::format("registry node {}", lower_case(node));
 }
 
 Topics::Topics(client::Registry& registry, Waits& waits) : registry_(registry), waits_(waits) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <unordered_set>
 
+#include "base/letter_case.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
 
@@ -197,7 +198,7 @@ ConsulLookup::Found ConsulLookup::find_ports(const Step& step, const ConsulName&
       return false;
     }
     const bool is_new = targets.insert(target).second;
-    if (is_new && address.empty()) hosts.push_back(client::ascii_lower(target));
+    if (is_new && address.empty()) hosts.push_back(lower_case(target));
     if (is_new && !address.empty() &&
         !sections_.add(Sections::kAdditional, sections_.pointer_to_last(target),
                        type_of_address(address), ttl, address) &&
@@ -225,7 +226,7 @@ std::string ConsulLookup::target_of(const client::Record& instance,
   if (address.empty()) return plain_name(host_of(instance));
   if (instance.has_node_address) {
     // Another node may have the same name in another letter case.
-    const Node* node = scope_->registry.node_in_any_case(client::ascii_lower(instance.node));
+    const Node* node = scope_->registry.node_in_any_case(lower_case(instance.node));
     if (node != nullptr && host_of(*node) == host_of(instance)) {
       std::string name = name_under("node", instance.node);
       if (!name.empty()) return name;
@@ -248,7 +249,7 @@ bool ConsulLookup::add_address(const Step& step, uint32_t ttl, std::string_view 
 }
 
 void ConsulLookup::add_alias(const Step& step, uint32_t ttl, const std::string& target) {
-  const std::string next = client::ascii_lower(target);
+  const std::string next = lower_case(target);
   if (target.empty() || next == step.name || !add(step, KNOT_RRTYPE_CNAME, ttl, target)) return;
   if (step.type == KNOT_RRTYPE_CNAME) return;
   const Found found = resolve({next, step.type, step.section, step.depth + 1});
@@ -277,7 +278,7 @@ void ConsulLookup::add_servers(Section section) {
   std::set<std::string> names;
   const ConsulName servers{ConsulName::Kind::kService, std::string(client::kServerService), {}, {}};
   visit_served(servers, [&](const client::Record& server) {
-    const std::string name = name_under("node", client::ascii_lower(server.node));
+    const std::string name = name_under("node", lower_case(server.node));
     if (name.empty() || !names.insert(name).second) return true;
     if (!add({domain_, KNOT_RRTYPE_NS, section}, KNOT_RRTYPE_NS, node_ttl(), name)) return false;
     resolve({name, KNOT_RRTYPE_ANY, Sections::kAdditional, 1});

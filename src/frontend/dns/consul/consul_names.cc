@@ -6,6 +6,7 @@
 #include <array>
 #include <span>
 
+#include "base/letter_case.h"
 #include "client/instance.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
@@ -66,8 +67,8 @@ void read_service(std::span<const std::string_view> labels, ConsulName& name) {
 }  // namespace
 
 ConsulDomains::ConsulDomains(const ConsulDnsOptions& options)
-    : main(plain_name(client::ascii_lower(options.domain))),
-      other(plain_name(client::ascii_lower(options.alt_domain))) {}
+    : main(plain_name(lower_case(options.domain))),
+      other(plain_name(lower_case(options.alt_domain))) {}
 
 std::string_view ConsulDomains::of(std::string_view name) const {
   std::string_view found;
@@ -168,7 +169,7 @@ std::string reversed_address(std::string_view name) {
 std::string meta_text_data(std::string_view key, std::string_view value) {
   constexpr size_t kStringBytesMax = 255;
   std::string text;
-  if (client::ascii_lower(key).starts_with("rfc1035-")) {
+  if (lower_case(key).starts_with("rfc1035-")) {
     text = value;
   } else {
     for (size_t at = 0; at < key.size(); ++at) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/letter_case.h"
 #include "client/instance.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/message.h"
@@ -113,7 +114,7 @@ void Recursion::on_closed(net::Connection&, net::CloseReason) {
 // RFC 5452 9.1: a reply to another question is ignored.
 void Recursion::take_reply(std::string_view reply) {
   const auto question_in = [&](std::string_view message) {
-    return client::ascii_lower(message.substr(KNOT_WIRE_HEADER_SIZE, question_bytes_));
+    return lower_case(message.substr(KNOT_WIRE_HEADER_SIZE, question_bytes_));
   };
   if (reply_ || reply.size() < KNOT_WIRE_HEADER_SIZE || is_request(reply)) return;
   if (reply.substr(0, kIdBytes) != std::string_view(query_).substr(0, kIdBytes)) return;

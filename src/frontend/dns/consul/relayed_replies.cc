@@ -1,5 +1,6 @@
 #include "frontend/dns/consul/relayed_replies.h"
 
+#include "base/letter_case.h"
 #include "client/instance.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/record_data.h"
@@ -55,7 +56,7 @@ std::string unresolved_alias(const Query& reply) {
   const knot_pktsection_t* answers = knot_pkt_section(reply.packet(), KNOT_ANSWER);
   if (answers->count == 0 || knot_wire_get_tc(reply.packet()->wire)) return {};
   const knot_rrset_t& last = *knot_pkt_rr(answers, static_cast<uint16_t>(answers->count - 1));
-  return last.type == KNOT_RRTYPE_CNAME ? client::ascii_lower(data_in(last)) : std::string();
+  return last.type == KNOT_RRTYPE_CNAME ? lower_case(data_in(last)) : std::string();
 }
 
 void copy_answers(const Query& reply, Message& message) {
