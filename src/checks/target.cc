@@ -10,6 +10,7 @@
 #include <cctype>
 #include <memory>
 
+#include "base/percent_escapes.h"
 #include "checks/grpc_health.h"
 #include "client/check_address.h"
 
@@ -36,15 +37,12 @@ bool is_token(std::string_view text) {
 // Go escapes these bytes in a path. A query keeps all but the space, which would end it.
 std::string escaped_rest(std::string_view rest) {
   constexpr std::string_view kUnsafe = "\"<>\\^`{|}";
-  std::string text;
   bool in_query = false;
-  for (const char c : rest.substr(0, rest.find('#'))) {
+  return percent_escaped(rest.substr(0, rest.find('#')), [&](char c) {
     in_query = in_query || c == '?';
-    const auto byte = static_cast<unsigned char>(c);
-    const bool is_unsafe = byte > 127 || kUnsafe.find(c) != std::string_view::npos;
-    text += c == ' ' || (is_unsafe && !in_query) ? fmt::format("%{:02X}", byte) : std::string(1, c);
-  }
-  return text;
+    const bool is_unsafe = static_cast<uint8_t>(c) > 127 || kUnsafe.find(c) != kUnsafe.npos;
+    return c != ' ' && (in_query || !is_unsafe);
+  });
 }
 
 // libcurl ends the user at the first @, and Go at the last one.

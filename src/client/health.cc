@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/percent_escapes.h"
+
 namespace kvorum::client {
 
 std::string subject_of(std::string_view path, std::string_view name) {
@@ -9,15 +11,11 @@ std::string subject_of(std::string_view path, std::string_view name) {
 }
 
 std::string leaf_of(const Check& check) {
-  std::string leaf;
-  for (const char c : check.id) {
-    if (c == '%' || c == '/' || (c == '_' && leaf.empty())) {
-      leaf += fmt::format("%{:02X}", static_cast<int>(c));
-    } else {
-      leaf += c;
-    }
-  }
-  return leaf;
+  size_t seen = 0;
+  return percent_escaped(check.id, [&seen](char c) {
+    const bool is_first = seen++ == 0;
+    return c != '%' && c != '/' && (c != '_' || !is_first);
+  });
 }
 
 std::optional<HealthPath> HealthPath::parse(std::string_view path) {

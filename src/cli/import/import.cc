@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "base/percent_escapes.h"
 #include "cli/import/etcd/source.h"
 #include "cli/import/file/loader.h"
 #include "cli/import/file/source.h"
@@ -58,19 +59,6 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   flags.add("--source-cert", &options.tls.cert_file, "Client certificate for the source (PEM)");
   flags.add("--source-key", &options.tls.key_file, "Private key of --source-cert (PEM)");
   options.target.add_to(flags);
-}
-
-std::string percent_decoded(std::string_view text) {
-  std::string decoded;
-  while (!text.empty()) {
-    uint8_t byte = 0;
-    const char* const start = text.data();
-    const bool escaped = text.size() >= 3 && text[0] == '%' &&
-                         std::from_chars(start + 1, start + 3, byte, 16).ptr == start + 3;
-    decoded += escaped ? static_cast<char>(byte) : text[0];
-    text.remove_prefix(escaped ? 3 : 1);
-  }
-  return decoded;
 }
 
 // Removes them from the URL, which is printed and stored.

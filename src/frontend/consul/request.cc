@@ -8,6 +8,7 @@
 
 #include "base/letter_case.h"
 #include "base/parse_number.h"
+#include "base/percent_escapes.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::consul {
@@ -67,13 +68,10 @@ Status read_blocking(Request& request) {
 }
 
 std::string escaped_for_location(std::string_view text) {
-  std::string escaped;
-  for (const char c : text) {
+  return percent_escaped(text, [](char c) {
     const auto byte = static_cast<unsigned char>(c);
-    const bool is_plain = (byte < 0x80 && std::isalnum(byte) != 0) || c == '/';
-    escaped += is_plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return escaped;
+    return (byte < 0x80 && std::isalnum(byte) != 0) || c == '/';
+  });
 }
 
 }  // namespace
@@ -124,7 +122,7 @@ Result<Request> Request::parse(net::HttpRequest http) {
   Request request;
   request.method = http.method;
   request.body = std::move(http.body);
-  std::optional<std::string> path = http::decode_escapes(http.path, '+');
+  std::optional<std::string> path = strictly_percent_decoded(http.path);
   if (!path) return bad_escape();
   request.path = std::move(*path);
   for (std::string_view query = http.query; !query.empty();) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/parse_number.h"
+#include "base/percent_escapes.h"
 #include "frontend/dns/consul/consul_lookup.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/record_data.h"
@@ -14,25 +15,8 @@ namespace {
 constexpr std::string_view kServiceTtlOption = "ttl.";
 
 std::string escaped_option(std::string_view text) {
-  std::string escaped;
-  for (const char c : text) {
-    const bool is_safe = c > ' ' && c <= '~' && c != '%' && c != '&' && c != '=';
-    escaped += is_safe ? std::string(1, c) : fmt::format("%{:02x}", static_cast<uint8_t>(c));
-  }
-  return escaped;
-}
-
-std::optional<std::string> unescaped_option(std::string_view text) {
-  std::string plain;
-  for (size_t mark = 0; (mark = text.find('%')) != std::string_view::npos;) {
-    const std::string_view digits = text.substr(mark + 1, 2);
-    uint8_t byte = 0;
-    const char* end = std::from_chars(digits.data(), digits.data() + digits.size(), byte, 16).ptr;
-    if (end - digits.data() != 2) return std::nullopt;
-    plain.append(text.substr(0, mark)).append(1, static_cast<char>(byte));
-    text.remove_prefix(mark + 3);
-  }
-  return plain.append(text);
+  return percent_escaped(
+      text, [](char c) { return c > ' ' && c <= '~' && c != '%' && c != '&' && c != '='; });
 }
 
 // False if the option needs a number, and `value` is none.
@@ -81,8 +65,8 @@ Result<ConsulDnsOptions> ConsulDnsOptions::decode(std::string_view line) {
     const std::string_view pair = line.substr(0, line.find('&'));
     line.remove_prefix(std::min(pair.size() + 1, line.size()));
     const size_t mark = pair.find('=');
-    const auto name = unescaped_option(pair.substr(0, mark));
-    const auto value = unescaped_option(pair.substr(mark + 1));
+    const auto name = strictly_percent_decoded(pair.substr(0, mark));
+    const auto value = strictly_percent_decoded(pair.substr(mark + 1));
     if (mark == std::string_view::npos || !name || !value || !set_option(options, *name, *value)) {
       return fail("the DNS option '{}' is malformed", escaped_option(pair.substr(0, mark)));
     }

@@ -3,16 +3,15 @@
 #include <fmt/format.h>
 
 #include "base/duration_histogram.h"
+#include "base/percent_escapes.h"
 
 namespace kvorum::http {
 
 std::string label(std::string_view name, std::string_view value) {
-  std::string safe;
-  for (char c : value) {
-    const bool plain = c >= ' ' && c <= '~' && c != '"' && c != '\\' && c != '%';
-    safe += plain ? std::string(1, c) : fmt::format("%{:02x}", static_cast<uint8_t>(c));
-  }
-  return fmt::format("{}=\"{}\"", name, safe);
+  const auto is_plain = [](char c) {
+    return c >= ' ' && c <= '~' && c != '"' && c != '\\' && c != '%';
+  };
+  return fmt::format("{}=\"{}\"", name, percent_escaped(value, is_plain, HexDigits::kLower));
 }
 
 void MetricsText::gauge(std::string_view name, uint64_t value, std::string_view help) {

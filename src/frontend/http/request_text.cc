@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstdint>
 
 #include "base/letter_case.h"
+#include "base/percent_escapes.h"
 
 namespace kvorum::http {
 
@@ -21,12 +21,7 @@ bool is_alphanumeric_or(char c, std::string_view others) {
 }
 
 std::string encode_escapes(std::string_view bytes) {
-  std::string text;
-  for (char c : bytes) {
-    text += is_alphanumeric_or(c, "-._/") ? std::string(1, c)
-                                          : fmt::format("%{:02X}", static_cast<uint8_t>(c));
-  }
-  return text;
+  return percent_escaped(bytes, [](char c) { return is_alphanumeric_or(c, "-._/"); });
 }
 
 }  // namespace
@@ -48,21 +43,10 @@ std::optional<std::string> decode_base64(std::string_view text) {
   return bytes;
 }
 
-std::optional<std::string> decode_escapes(std::string_view text, char plus_means) {
-  std::string bytes;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      bytes.push_back(text[i] == '+' ? plus_means : text[i]);
-      continue;
-    }
-    if (text.size() - i < 3) return std::nullopt;
-    const char* digits = &text[i + 1];
-    uint8_t byte = 0;
-    if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
-    bytes.push_back(static_cast<char>(byte));
-    i += 2;
-  }
-  return bytes;
+std::optional<std::string> decode_escapes(std::string_view text) {
+  std::string spaced(text);
+  std::ranges::replace(spaced, '+', ' ');
+  return strictly_percent_decoded(spaced);
 }
 
 std::optional<Credentials> parse_basic(std::string_view header) {
@@ -102,7 +86,7 @@ std::optional<std::string> parameter(const Query& query, const std::string& name
 std::optional<std::string> path_argument(std::string_view path) {
   const size_t slash = path.find('/', 1);
   if (slash == std::string_view::npos || slash + 1 == path.size()) return std::nullopt;
-  return decode_escapes(path.substr(slash + 1), '+');
+  return strictly_percent_decoded(path.substr(slash + 1));
 }
 
 // RFC 3629 excludes overlong forms and surrogates.

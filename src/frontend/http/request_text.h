@@ -28,7 +28,8 @@ std::optional<std::string> path_argument(std::string_view path);
 
 std::string encode_base64(std::string_view bytes);
 std::optional<std::string> decode_base64(std::string_view text);
-std::optional<std::string> decode_escapes(std::string_view text, char plus_means = ' ');
+// For a name or a value of a query.
+std::optional<std::string> decode_escapes(std::string_view text);
 
 std::string_view trimmed(std::string_view text);
 // Removes and returns the text before the first separator, or all of it. Drops the separator.
