@@ -14,6 +14,7 @@
 #include "frontend/http/cross_site.h"
 #include "frontend/http/json.h"
 #include "frontend/http/request_text.h"
+#include "net/base64.h"
 #include "net/http_parser.h"
 
 namespace kvorum::http {
@@ -61,8 +62,8 @@ void check_text(const std::string& input) {
       Json::parse(Json(input).dump(-1, ' ', false, Json::error_handler_t::replace));
   CHECK(is_utf8(input) == (repaired == input));
   const Json text = Json::parse(json_text(input));
-  CHECK(is_utf8(input) ? text == input : text.at("base64") == encode_base64(input));
-  CHECK(parse_basic("Basic " + encode_base64("u:" + input)).value().password == input);
+  CHECK(is_utf8(input) ? text == input : text.at("base64") == net::encode_base64(input));
+  CHECK(parse_basic("Basic " + net::encode_base64("u:" + input)).value().password == input);
 }
 
 void check_tags(const std::string& input) {

@@ -5,6 +5,7 @@
 
 #include "frontend/consul/logins.h"
 #include "frontend/http/request_text.h"
+#include "net/base64.h"
 
 namespace kvorum::cli::agent {
 
@@ -77,7 +78,7 @@ class Cluster::Pending final : public Call,
                                    options_.method, options_.target, body.size(), options_.headers);
     if (const consul::Token token = options_.token.value_or(link_->login()); token.given) {
       text += fmt::format("Authorization: Basic {}\r\n",
-                          http::encode_base64(token.user + ":" + token.password));
+                          net::encode_base64(token.user + ":" + token.password));
     }
     timer_.once(options_.reply_timeout);
     link_->send(std::move(text.append("\r\n").append(body)), *this);

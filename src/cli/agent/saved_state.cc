@@ -13,6 +13,7 @@
 #include "cli/agent/local_keys.h"
 #include "frontend/consul/json.h"
 #include "frontend/http/request_text.h"
+#include "net/base64.h"
 
 namespace kvorum::cli::agent {
 
@@ -25,7 +26,7 @@ constexpr uint64_t kStateFormat = 1;
 
 // Passwords need not be UTF-8.
 std::string text_of(const consul::Token& token) {
-  return token.given ? "Basic " + http::encode_base64(token.user + ":" + token.password) : "";
+  return token.given ? "Basic " + net::encode_base64(token.user + ":" + token.password) : "";
 }
 
 Result<SavedState> parse_state(std::string_view text) {

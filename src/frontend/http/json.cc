@@ -9,6 +9,7 @@
 
 #include "base/utf8.h"
 #include "frontend/http/request_text.h"
+#include "net/base64.h"
 
 namespace kvorum::http {
 
@@ -118,7 +119,7 @@ std::string json_string(std::string_view bytes) {
 
 std::string json_text(std::string_view bytes) {
   if (is_utf8(bytes)) return nlohmann::json(std::string(bytes)).dump();
-  return fmt::format(R"({{"base64":"{}"}})", encode_base64(bytes));
+  return fmt::format(R"({{"base64":"{}"}})", net::encode_base64(bytes));
 }
 
 void append_text(net::ReplyBody& body, std::string_view bytes) {
@@ -132,7 +133,7 @@ void append_text(net::ReplyBody& body, std::string_view bytes) {
       const std::string quoted = nlohmann::json(bytes.substr(0, size)).dump();
       body.text().append(quoted, 1, quoted.size() - 2);
     } else {
-      body.text() += encode_base64(bytes.substr(0, size));
+      body.text() += net::encode_base64(bytes.substr(0, size));
     }
     bytes.remove_prefix(size);
   }

@@ -8,13 +8,11 @@
 
 #include "base/letter_case.h"
 #include "base/percent_escapes.h"
+#include "net/base64.h"
 
 namespace kvorum::http {
 
 namespace {
-
-constexpr std::string_view kBase64Digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 bool is_alphanumeric_or(char c, std::string_view others) {
   return std::isalnum(static_cast<uint8_t>(c)) != 0 || others.find(c) != std::string_view::npos;
@@ -26,23 +24,6 @@ std::string encode_escapes(std::string_view bytes) {
 
 }  // namespace
 
-std::optional<std::string> decode_base64(std::string_view text) {
-  while (text.ends_with('=')) text.remove_suffix(1);
-  std::string bytes;
-  size_t bits = 0;
-  int count = 0;
-  for (char c : text) {
-    const size_t digit = kBase64Digits.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    bits = (bits << 6 | digit) & 0xffff;
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes.push_back(static_cast<char>(bits >> count));
-  }
-  return bytes;
-}
-
 std::optional<std::string> decode_escapes(std::string_view text) {
   std::string spaced(text);
   std::ranges::replace(spaced, '+', ' ');
@@ -51,7 +32,7 @@ std::optional<std::string> decode_escapes(std::string_view text) {
 
 std::optional<Credentials> parse_basic(std::string_view header) {
   if (lower_case(take_until(header, ' ')) != "basic") return std::nullopt;
-  const std::string pair = decode_base64(header).value_or("");
+  const std::string pair = net::decode_base64(header).value_or("");
   const size_t colon = pair.find(':');
   if (colon == std::string::npos) return std::nullopt;
   return Credentials{colon == 0 ? "default" : pair.substr(0, colon), pair.substr(colon + 1)};
@@ -87,20 +68,6 @@ std::optional<std::string> path_argument(std::string_view path) {
   const size_t slash = path.find('/', 1);
   if (slash == std::string_view::npos || slash + 1 == path.size()) return std::nullopt;
   return strictly_percent_decoded(path.substr(slash + 1));
-}
-
-// RFC 3629 excludes overlong forms and surrogates.
-std::string encode_base64(std::string_view bytes) {
-  std::string text;
-  size_t bits = 0;
-  int count = 0;
-  for (char c : bytes) {
-    bits = (bits << 8 | static_cast<uint8_t>(c)) & 0xffff;
-    for (count += 8; count >= 6; count -= 6) text += kBase64Digits[bits >> (count - 6) & 0x3f];
-  }
-  if (count > 0) text += kBase64Digits[bits << (6 - count) & 0x3f];
-  while (text.size() % 4 != 0) text += '=';
-  return text;
 }
 
 std::string_view trimmed(std::string_view text) {

@@ -26,8 +26,6 @@ std::optional<std::string> parameter(const Query& query, const std::string& name
 // path = "/" route "/" argument, with %xx for any byte. Fails if the argument is empty.
 std::optional<std::string> path_argument(std::string_view path);
 
-std::string encode_base64(std::string_view bytes);
-std::optional<std::string> decode_base64(std::string_view text);
 // For a name or a value of a query.
 std::optional<std::string> decode_escapes(std::string_view text);
 

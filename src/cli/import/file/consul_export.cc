@@ -1,5 +1,4 @@
 //   export = "[" { "{" "key": string, "flags": number, "value": base64 or null "}" } "]"
-#include <openssl/evp.h>
 #include <strings.h>
 
 #include <istream>
@@ -9,6 +8,7 @@
 
 #include "cli/import/file/formats.h"
 #include "cli/printing.h"
+#include "net/base64.h"
 
 namespace kvorum::import {
 
@@ -16,21 +16,6 @@ namespace {
 
 // Consul allows 512 KiB by default.
 constexpr uint64_t kConsulEntryBytesMax = 64 << 20;
-
-std::optional<std::string> decode_base64(const std::string& text) {
-  const size_t padding = text.size() - (text.find_last_not_of('=') + 1);
-  if (text.size() % 4 != 0 || padding > 2 ||
-      text.find_first_of("= \t\r\n") < text.size() - padding) {
-    return std::nullopt;
-  }
-  std::string bytes(text.size() / 4 * 3, '\0');
-  const int size =
-      EVP_DecodeBlock(reinterpret_cast<uint8_t*>(bytes.data()),
-                      reinterpret_cast<const uint8_t*>(text.data()), static_cast<int>(text.size()));
-  if (size < 0 || static_cast<size_t>(size) != bytes.size()) return std::nullopt;
-  bytes.resize(bytes.size() - padding);
-  return bytes;
-}
 
 // Feeds the parser, and takes its events. Both end at the first failure.
 class ConsulExport final : public std::streambuf, public nlohmann::json::json_sax_t {
@@ -101,8 +86,9 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
 
   bool end_entry() {
     if (!expect(!entry_.key.empty())) return false;
-    std::optional<std::string> value = decode_base64(std::exchange(encoded_, {}));
-    if (!value) {
+    const bool is_padded = encoded_.size() % 4 == 0 && !encoded_.ends_with("===");
+    std::optional<std::string> value = net::decode_base64(std::exchange(encoded_, {}));
+    if (!value || !is_padded) {
       return stop(fail("is damaged: the value of {} is not in base64",
                        cli::printable(entry_.key.substr(0, 200))));
     }

@@ -5,6 +5,7 @@
 #include "frontend/consul/json.h"
 #include "frontend/consul/request.h"
 #include "frontend/http/request_text.h"
+#include "net/base64.h"
 
 namespace kvorum::consul {
 
@@ -38,7 +39,7 @@ void KvEntry::append_json(net::ReplyBody& body) const {
     constexpr size_t kStepBytes = size_t{3} * 4096;
     out += '"';
     for (size_t at = 0; at < value.size() && body.fits(); at += kStepBytes) {
-      out += http::encode_base64(value.substr(at, kStepBytes));
+      out += net::encode_base64(value.substr(at, kStepBytes));
     }
     out += '"';
   }

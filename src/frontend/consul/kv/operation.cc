@@ -6,6 +6,7 @@
 #include "base/parse_number.h"
 #include "frontend/consul/json.h"
 #include "frontend/http/request_text.h"
+#include "net/base64.h"
 
 namespace kvorum::consul {
 
@@ -37,7 +38,7 @@ KvOperation kv_operation_in(const Fields& fields) {
   operation.index = fields.number("Index").value_or(0);
   std::string encoded = fields.text("Value");
   std::erase_if(encoded, [](char c) { return c == '\r' || c == '\n'; });
-  std::optional<std::string> value = http::decode_base64(encoded);
+  std::optional<std::string> value = net::decode_base64(encoded);
   if (!value || encoded.size() % 4 != 0) fields.reject("Value", "base64 with padding");
   operation.value = std::move(value).value_or("");
   if (std::max(operation.name.size(), operation.session.size()) > kKvNameBytesMax) {
