@@ -18,8 +18,7 @@ constexpr std::chrono::minutes kNameIsKept{10};
 HostNames::Answer answer_of(const std::vector<net::SocketAddress>& addresses) {
   HostNames::Answer answer;
   for (const net::SocketAddress& address : addresses) {
-    const std::string text = address.text();
-    answer.addresses.push_back(text.substr(0, text.rfind(':')));
+    answer.addresses.emplace_back(net::without_port(address.text()));
     if (answer.addresses.size() == kAddressesMax) break;
   }
   return answer;

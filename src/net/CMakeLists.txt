@@ -5,7 +5,7 @@ kvorum_module(kvorum_net
     output_buffer.cc listener.cc port_owner.cc connector.cc resolver.cc signals.cc socket.cc tls.cc
     tls_stream.cc http_connection.cc http_parser.cc http_server.cc datagram_socket.cc temporary_file.cc
     library_messages.cc socket_watch.cc ip_network.cc memory_holders.cc reply_body.cc
-    base64.cc
+    base64.cc machine.cc
   DEPENDS kvorum_base PkgConfig::LIBSSL PkgConfig::LIBCRYPTO PkgConfig::LIBEVENT
 )
 target_link_libraries(kvorum_net PRIVATE Boost::headers)

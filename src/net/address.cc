@@ -61,6 +61,15 @@ std::string Address::text() const {
   return fmt::format("{}:{}", host, port);
 }
 
+std::string_view without_port(std::string_view address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+std::string_view host_of(std::string_view address) {
+  const std::string_view host = without_port(address);
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
 Result<Address> parse_address(std::string_view text) {
   Address address;
   std::string_view path = text.starts_with("unix:") ? text.substr(5) : text;

@@ -28,6 +28,11 @@ struct Address {
 
 Result<Address> parse_address(std::string_view text);
 
+// For an address that has a port. An IPv6 address keeps its brackets.
+std::string_view without_port(std::string_view address);
+// The same without the brackets.
+std::string_view host_of(std::string_view address);
+
 // An address in the kernel's format.
 struct SocketAddress {
   int family() const { return storage.ss_family; }

@@ -93,8 +93,7 @@ void HttpServer::close_idle(size_t open_max, Monotonic idle_min) {
   std::vector<Candidate> candidates;
   for (const auto& [id, each] : connections_) {
     if (each->phase_ == HttpConnection::Phase::kClosed || each->has_place_) continue;
-    const std::string_view peer = each->endpoints_.peer;
-    ptrdiff_t& rank = ranks[peer.substr(0, peer.rfind(':'))];
+    ptrdiff_t& rank = ranks[host_of(each->endpoints_.peer)];
     --rank;
     if (loop_.now() - each->idle_since() < idle_min) continue;
     candidates.push_back({&rank, each->idle_since(), each.get()});

@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "net/address.h"
 #include "net/connection_set.h"
 #include "peer/codec.h"
 
@@ -18,10 +19,6 @@ constexpr FrameLimits kQuestionLimits{.bytes_max = size_t{1} << 20, .words_max =
 constexpr std::chrono::milliseconds kAnswerTimeout{60'000};
 constexpr std::string_view kTlsHandshakeRecord = "\x16\x03";
 
-std::string host_of(const std::string& address) {
-  return address.substr(0, address.rfind(':'));
-}
-
 }  // namespace
 
 Incoming::Incoming(uint64_t id, NetworkContext& context, IncomingOwner& owner, net::Fd socket)
@@ -31,7 +28,7 @@ Incoming::Incoming(uint64_t id, NetworkContext& context, IncomingOwner& owner, n
       connection_(&context.loop.connections().add(
           net::Socket(std::move(socket), context.identity.tls().get(), net::TlsRole::kAccepts),
           *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds})),
-      host_(host_of(connection_->peer())),
+      host_(net::without_port(connection_->peer())),
       deadline_(context.loop, [this] { connection_->close_now(); }) {
   deadline_.once(context_.options.greeting_timeout);
 }
@@ -100,7 +97,7 @@ void Incoming::greet(const Frame& frame) {
 }
 
 bool Incoming::is_on_this_machine() const {
-  return connection_->peer_is_loopback() || host_ == host_of(connection_->local());
+  return connection_->peer_is_loopback() || host_ == net::without_port(connection_->local());
 }
 
 void Incoming::welcome_if_member() {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/splitmix64.h"
+#include "net/address.h"
 
 namespace kvorum::server {
 
@@ -19,8 +20,8 @@ constexpr std::chrono::minutes kLoginWarningPeriod{1};
 
 // The address without its port. Whoever has one IPv6 address usually has all 2^64 of its network,
 // so only the network counts.
-std::string host_of(std::string_view peer) {
-  std::string host(peer.substr(0, peer.rfind(':')));
+std::string origin_of(std::string_view peer) {
+  std::string host(net::without_port(peer));
   if (!host.starts_with('[')) return host;
   in6_addr address{};
   const std::string text = host.substr(1, host.find_first_of("%]") - 1);
@@ -54,7 +55,7 @@ uint64_t FailedLogins::mix(uint64_t seed, std::string_view text) const {
 
 FailedLogins::Attempt FailedLogins::begin(const Login& login, Monotonic now) const {
   Attempt attempt;
-  attempt.address_gate = mix(0, host_of(login.peer));
+  attempt.address_gate = mix(0, origin_of(login.peer));
   if (login.user) attempt.user_gate = mix(attempt.address_gate, *login.user);
   // Zero marks a free place among the wrong passwords.
   attempt.password = static_cast<uint32_t>(mix(0, login.password_hash)) | 1;

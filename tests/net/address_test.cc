@@ -5,6 +5,13 @@
 namespace kvorum::net {
 namespace {
 
+TEST(AddressText, LosesItsPort) {
+  EXPECT_EQ(without_port("[::1]:80"), "[::1]");
+  EXPECT_EQ(host_of("[::1]:80"), "::1");
+  EXPECT_EQ(host_of("10.0.0.1:80"), "10.0.0.1");
+  EXPECT_EQ(host_of(""), "");
+}
+
 TEST(Address, ReadsWhatItPrints) {
   for (const char* text :
        {"127.0.0.1:6379", "[::1]:6379", "[::]:0", "db.example.com:65535", "*:1", "/run/k.sock"}) {

@@ -1,7 +1,5 @@
 #include "cli/agent/agent.h"
 
-#include <sys/resource.h>
-
 #include <csignal>
 #include <cstdlib>
 #include <utility>
@@ -16,6 +14,7 @@
 #include "cli/subcommands.h"
 #include "frontend/consul/agents/claims.h"
 #include "frontend/consul/agents/protocol.h"
+#include "net/machine.h"
 
 namespace kvorum::cli::agent {
 
@@ -25,15 +24,7 @@ constexpr std::chrono::milliseconds kLeavePatience{5000};
 constexpr std::chrono::milliseconds kPolicyPeriod{30'000};
 constexpr std::chrono::milliseconds kPolicyRetry{250};
 constexpr uint32_t kAgentProbesMax = 256;
-
-// Each blocking query takes two descriptors.
-void raise_descriptor_limit() {
-  constexpr rlim_t kWanted = 16'384;
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kWanted) return;
-  limit.rlim_cur = std::min(limit.rlim_max, kWanted);
-  setrlimit(RLIMIT_NOFILE, &limit);
-}
+constexpr uint64_t kAgentDescriptors = 16'384;  // each blocking query takes two
 
 std::string ports_of(const AgentFiles& files) {
   std::string text;
@@ -230,7 +221,7 @@ int run_agent(const Arguments& arguments) {
   if (state->node_name.empty()) state->node_name = consul::agents::machine_host_name();
   if (!files->node_id.empty()) state->node_id = files->node_id;
   options.hosts.push_back(consul::agents::machine_host_name());
-  raise_descriptor_limit();
+  net::raise_descriptor_limit(kAgentDescriptors);
   // It reloads under nohup too.
   std::signal(SIGHUP, SIG_DFL);
   Agent agent(options, std::move(*files), std::move(*remote), std::move(*settings),

@@ -249,7 +249,7 @@ void Cluster::on_dialed(Result<Dialed> dialed) {
   avoided_.clear();
   const std::string local = net::local_text(dialed->transport->fd());
   const bool is_unix = member_.starts_with('/');
-  local_host_ = is_unix ? "127.0.0.1" : consul::host_of({local, local, false});
+  local_host_ = is_unix ? "127.0.0.1" : net::host_of(local);
   keep(std::make_shared<Link>(loop_, std::move(*dialed)));
 }
 

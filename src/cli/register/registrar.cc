@@ -5,13 +5,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <climits>
 #include <csignal>
 #include <set>
 #include <sstream>
 
 #include "base/check.h"
 #include "cli/subcommands.h"
+#include "net/machine.h"
 
 namespace kvorum::cli {
 
@@ -23,11 +23,9 @@ constexpr int kStatusCannotRun = 127;
 
 // <host>:<pid>:<128 random bits>. The first two tell an operator who holds the lock.
 std::string new_lock_token() {
-  char host[HOST_NAME_MAX + 1] = {};
-  ::gethostname(host, HOST_NAME_MAX);
   uint64_t bits[2] = {};
   CHECK(::getentropy(bits, sizeof bits) == 0);
-  return fmt::format("{}:{}:{:016x}{:016x}", std::string_view(host), ::getpid(), bits[0], bits[1]);
+  return fmt::format("{}:{}:{:016x}{:016x}", net::machine_name(), ::getpid(), bits[0], bits[1]);
 }
 
 // Enough to get past a node that hangs, and an election.

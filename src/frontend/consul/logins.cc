@@ -21,11 +21,6 @@ client::LocalAccess access_with(Backend& backend, const Token& token, const net:
 
 }  // namespace
 
-std::string host_of(const net::Endpoints& endpoints) {
-  const std::string host = endpoints.peer.substr(0, endpoints.peer.rfind(':'));
-  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
-}
-
 Login::Login(net::EventLoop& loop, Backend& backend, const Token& token, const net::Endpoints& from)
     : users_version(backend.users_version()),
       reading(loop, access_with(backend, token, from, Backend::Purpose::kReading)),
@@ -37,7 +32,7 @@ Logins::Logins(net::EventLoop& loop, Backend& backend)
 }
 
 void Logins::log_in(const Token& token, const net::Endpoints& from, Login::Done done) {
-  std::shared_ptr<Login>& current = current_[{host_of(from), token}];
+  std::shared_ptr<Login>& current = current_[{std::string(net::host_of(from.peer)), token}];
   const bool is_usable = current && current->users_version == backend_.users_version() &&
                          (current->accepted || !current->waiting.empty());
   if (!is_usable) {

@@ -46,7 +46,4 @@ class Logins {
   net::Timer timer_;
 };
 
-// The client's IP address.
-std::string host_of(const net::Endpoints& endpoints);
-
 }  // namespace kvorum::consul

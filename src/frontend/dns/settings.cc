@@ -159,8 +159,7 @@ bool Settings::is_secondary(const net::SocketAddress& peer) const {
 }
 
 std::string ip_text(const net::SocketAddress& address) {
-  const std::string text = address.text();
-  return text.substr(0, text.rfind(':'));
+  return std::string(net::without_port(address.text()));
 }
 
 std::string_view ip_of(const net::SocketAddress& address) {

@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 
 #include "config/value.h"
 #include "net/address.h"
 #include "net/fd.h"
+#include "net/machine.h"
 
 namespace kvorum::server {
 
@@ -30,9 +30,9 @@ std::string bound_host(const Config& config) {
   return every ? std::string() : std::string(host);
 }
 
-std::string machine_name() {
-  std::array<char, 256> name{};
-  return gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "127.0.0.1";
+std::string machine_address() {
+  const std::string name = net::machine_name();
+  return name.empty() ? "127.0.0.1" : name;
 }
 
 std::string with_port(std::string host, uint16_t port) {
@@ -62,7 +62,7 @@ std::string listed_host(const Config& config, uint16_t peer_port) {
     const auto resolved = net::resolve({address->host, 0, {}}, /*numeric=*/false);
     if (resolved && std::ranges::any_of(*resolved, is_of_this_machine)) {
       by_address.push_back(address->host);
-    } else if (!resolved && first_label(address->host) == first_label(machine_name())) {
+    } else if (!resolved && first_label(address->host) == first_label(machine_address())) {
       by_name.push_back(address->host);
     }
   }
@@ -95,7 +95,7 @@ std::string own_host(const Config& config, uint16_t peer_port) {
     const std::vector<std::string> listed = listed_addresses(config);
     if (host.empty() && listed.size() > 1) host = routed_host(listed);
   }
-  return host.empty() ? machine_name() : host;
+  return host.empty() ? machine_address() : host;
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/letter_case.h"
+#include "net/address.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
 #include "server/client/client_lines.h"
@@ -26,10 +27,7 @@ struct FilteredClient {
   std::string seconds_since(Monotonic time) const {
     return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(now - time).count());
   }
-  std::string ip() const {
-    const std::string host = session.info.address.substr(0, session.info.address.rfind(':'));
-    return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
-  }
+  std::string ip() const { return std::string(net::host_of(session.info.address)); }
 };
 
 struct ClientProperty {

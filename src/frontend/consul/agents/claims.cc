@@ -3,10 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <climits>
 
 #include "base/sip_hash.h"
+#include "net/machine.h"
 
 namespace kvorum::consul::agents {
 
@@ -28,9 +27,8 @@ std::string node_id_of(std::string_view text) {
 }
 
 std::string machine_host_name() {
-  std::array<char, HOST_NAME_MAX + 1> name{};
-  const bool is_known = gethostname(name.data(), name.size() - 1) == 0;
-  return is_known && client::is_plain_name(name.data()) ? name.data() : "machine";
+  const std::string name = net::machine_name();
+  return !name.empty() && client::is_plain_name(name) ? name : "machine";
 }
 
 bool is_alive(const client::RegistryNode& node) {

@@ -23,7 +23,7 @@ std::string node_name_for(const client::Registry& registry, const std::string& f
 
 std::optional<Machine> Machines::find(const net::Endpoints& caller, MachineUse use, Retry retry) {
   const Config::Consul& options = context_.config.consul;
-  const std::string host = host_of(caller);
+  const std::string host(net::host_of(caller.peer));
   if (options.shared_agent) return Machine{{options.node_name}, host, !caller.peer_is_loopback};
   if (caller.peer_is_loopback) return find_local(host, use != MachineUse::kLooks, std::move(retry));
   return find_remote(host, use == MachineUse::kRegisters, std::move(retry));

@@ -54,7 +54,8 @@ std::vector<Route> RegistryPart::routes() {
 Caller RegistryPart::caller_of(const Exchange& exchange, bool has_machine) const {
   const net::Endpoints& from = exchange.endpoints();
   return {context_.registry, context_.config, exchange.rights(),
-          has_machine ? exchange.machine() : Machine{{}, host_of(from), !from.peer_is_loopback},
+          has_machine ? exchange.machine()
+                      : Machine{{}, std::string(net::host_of(from.peer)), !from.peer_is_loopback},
           context_.backend.self().address.host};
 }
 
