@@ -251,6 +251,15 @@ class Register(unittest.TestCase):
         self.stop(new)
         self.wait_value(ADDRESS)
 
+    def test_with_overwrite_it_repairs_its_key(self):
+        process = self.start_registered(*INSTANCE, "--ttl", "3s", "--overwrite", *self.least_user())
+        for _ in range(2):
+            self.call("SET", KEY, "typo")
+            self.wait_value(ADDRESS)
+        self.assertNotIn("waiting", self.text("log"))
+        self.stop(process)
+        self.assertIsNone(self.call("GET", KEY))
+
     def test_after_an_outage_it_does_not_wait_for_the_next_renewal(self):
         self.call("SET", KEY, ADDRESS)  # as a successor, it renews soon despite its long TTL
         self.start_registered(*INSTANCE, "--ttl", "1h", "--timeout", "500ms")

@@ -128,18 +128,19 @@ Result<Deadline> Claim::keep_registered() {
   return now() < overlap_until_ ? std::min(next, now() + kClaimPauseMax) : next;
 }
 
-// Only the first write replaces another value. Later, such a value is a successor's.
+// By default, only the first write replaces another value. Later, such a value is a successor's.
 Result<bool> Claim::write_registration(bool has_our_value) {
   registered_ = false;
   own_change_id_.clear();
   // GET makes it an error to replace a key of another type, such as a hash of instances.
   Request set{"SET", terms_.key, terms_.value, "GET", "PX", std::to_string(terms_.ttl.count())};
-  if (ever_held_ && has_our_value) set.insert(set.end(), {"IFEQ", terms_.value});
-  if (ever_held_ && !has_our_value) set.emplace_back("NX");
+  const bool replaces = !ever_held_ || terms_.overwrites;
+  if (!replaces && has_our_value) set.insert(set.end(), {"IFEQ", terms_.value});
+  if (!replaces && !has_our_value) set.emplace_back("NX");
   const auto old = call(set);
   if (!old) return tl::unexpected(old.error());
-  if (!ever_held_ && !old->is_null()) overlap_until_ = now() + kDeployOverlap;
-  registered_ = !ever_held_ || (has_our_value ? old->text == terms_.value : old->is_null());
+  if (!ever_held_ && !terms_.overwrites && !old->is_null()) overlap_until_ = now() + kDeployOverlap;
+  registered_ = replaces || (has_our_value ? old->text == terms_.value : old->is_null());
   return registered_;
 }
 

@@ -34,7 +34,8 @@ struct ClaimTerms {
   Millis removal_timeout;
   bool is_lock;  // a lock waits for another owner; a registration replaces it once
   bool is_for_dns = false;
-  std::string cluster{};  // the same for processes that use the same nodes and database
+  std::string cluster{};    // the same for processes that use the same nodes and database
+  bool overwrites = false;  // a registration replaces another value every time
 };
 
 class Claim {

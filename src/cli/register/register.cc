@@ -14,6 +14,8 @@ void add_register_flags(Flags& flags, RegisterOptions& options) {
   flags.add("name", &options.name, "<service>[/<instance>]; optional with --lock");
   flags.add("value", &options.value, "The instance's <host>:<port>, URL, or JSON with both");
   flags.add("--verbatim", &options.verbatim, "Take the name as it is, and do not warn about DNS");
+  flags.add("--overwrite", &options.overwrite,
+            "Write the value again whenever the key holds another, instead of waiting");
   flags.add("--prefix", &options.prefix, "Prefix that is added to the name to form the key");
   flags.add("--ttl", &options.ttl, "How long the registration and the lock last without a renewal");
   flags.add("--check", &options.check.line,

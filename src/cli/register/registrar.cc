@@ -64,7 +64,8 @@ Status Registrar::open_claim(std::optional<Claim>& claim, std::string key, std::
                    removal_timeout(options_),
                    is_lock,
                    !is_lock && options_.is_for_dns,
-                   cluster_identity(options_.client)};
+                   cluster_identity(options_.client),
+                   options_.overwrite};
   claim.emplace(std::move(*client), std::move(terms), news_);
   return ok();
 }

@@ -21,6 +21,7 @@ struct RegisterOptions {
   std::string key;   // follows from these two
   std::string value;
   bool verbatim = false;
+  bool overwrite = false;
   bool is_for_dns = false;  // derived, like the key
   std::string lock;         // empty: no lock
   std::vector<std::string> command;
