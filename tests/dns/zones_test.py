@@ -67,6 +67,16 @@ class Zones(WithSecondary):
             status, said = self.load(HEAD + text)
             self.assertEqual((status, said.count(words)), (1, 1), said)
 
+    def test_a_lenient_import_copies_every_record(self):
+        self.put("old.@/CNAME", "old.test")
+        text = HEAD + f"w CNAME ns\nw TXT text\nold A {ONE}\nstray.other.test. A {TWO}\n"
+        status, said = self.load(text, "--lenient")
+        self.assertEqual((status, said.count("warning: ")), (0, 2), said)
+        keys = [f"dns.w.{ZONE}/CNAME", f"dns.w.{ZONE}/TXT", "dns.stray.other.test/A"]
+        self.assertEqual(self.client.call("EXISTS", *keys), 3)
+        status, said = self.load(HEAD + "w TXT" + f" {'x' * 250}" * 200, "--lenient")
+        self.assertEqual((status, said.count("longer than")), (1, 1), said)
+
     def test_the_ttl_of_the_soa_limits_negative_answers(self):
         for flags, wanted in ([], (60, 60)), (["--ignore-ttls"], (7200, 300)):
             self.assertEqual(self.load(HEAD, *flags)[0], 0)

@@ -40,6 +40,8 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
             "Zone file: name of the zone, if the file does not state it");
   flags.add("--ignore-ttls", &options.file.ignore_ttls,
             "Zone file: serve its records with dns.ttl");
+  flags.add("--lenient", &options.file.lenient,
+            "Zone file: also copy records outside the zone, and only warn about hidden ones");
   flags.add("--only-for", &options.file.only_for,
             "Consul's export: write the keys only for the clients of consul, or only of redis");
   flags.add("--no-verify", &options.no_verify, "Do not compare source and target at the end");
@@ -108,8 +110,8 @@ Status check_combination(const ImportOptions& options) {
   if (is_url(options.source.location) && (options.file.merge || !options.file.origin.empty())) {
     return fail("--merge and --origin need a file");
   }
-  if (is_url(options.source.location) && options.file.ignore_ttls) {
-    return fail("--ignore-ttls is for a zone file");
+  if (const auto flag = options.file.zone_flag(); flag && is_url(options.source.location)) {
+    return fail("{} is for a zone file", *flag);
   }
   if (const std::string& readers = options.file.only_for; !readers.empty()) {
     if (is_url(options.source.location)) return fail("--only-for is for an export of Consul");

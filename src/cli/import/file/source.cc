@@ -60,7 +60,7 @@ class FileSource final : public Source {
     }
     progress.stop_unfinished();
     Loader loader(target, report, has_commands_);
-    ZoneCopy zone(review_, loader, report, options_.merge);
+    ZoneCopy zone(review_, loader, report, options_);
     ConsulCopy consul(loader, report, readers_of(options_));
     const bool is_zone = files_.format == Format::kZone;
     Status status = target.check_database(last_db_);
@@ -251,8 +251,8 @@ Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
   if (!file_options.origin.empty() && format != Format::kZone) {
     return fail("--origin is for a zone file, and {} is none", path);
   }
-  if (file_options.ignore_ttls && format != Format::kZone) {
-    return fail("--ignore-ttls is for a zone file, and {} is none", path);
+  if (const auto flag = file_options.zone_flag(); flag && format != Format::kZone) {
+    return fail("{} is for a zone file, and {} is none", *flag, path);
   }
   if (!file_options.only_for.empty() && format != Format::kConsul) {
     return fail("--only-for is for an export of Consul, and {} is none", path);

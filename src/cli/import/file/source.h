@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "cli/import/file/files.h"
 #include "cli/import/source.h"
@@ -10,9 +11,17 @@
 namespace kvorum::import {
 
 struct FileOptions {
+  // A switch that was given and applies only to a zone file.
+  std::optional<std::string_view> zone_flag() const {
+    if (ignore_ttls) return "--ignore-ttls";
+    if (lenient) return "--lenient";
+    return std::nullopt;
+  }
+
   bool merge = false;        // the target's other keys stay
   std::string origin;        // of a zone file
   bool ignore_ttls = false;  // of a zone file
+  bool lenient = false;      // for a zone file
   std::string only_for;      // of Consul's export: "consul", "redis" or empty
   std::string spool_dir;
   // If set, the last part of an append-only file may be truncated. It is copied up to the offset.

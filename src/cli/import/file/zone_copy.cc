@@ -14,16 +14,24 @@ Status ZoneCopy::begin(Target& target) {
   });
 }
 
-void ZoneCopy::add(const dns::ZoneRecord& record) {
-  if (review_.is_outside(record)) {
+bool ZoneCopy::accepts(const dns::ZoneRecord& record) {
+  if (!lenient_ && review_.is_outside(record)) {
     cli::report(fmt::format("ignored: {} is outside the zone", cli::printable(record.key(""))));
-  } else if (const std::string objection = review_.objection_to(record); !objection.empty()) {
-    report_.not_copied(record.key(prefix_), objection);
-  } else if (record.is_soa()) {
-    soa_records_.push_back(record);
-  } else {
-    write(record);
+    return false;
   }
+  const std::string objection = review_.objection_to(record);
+  if (objection.empty()) return true;
+  if (lenient_ && record.problem.empty()) {
+    report_difference(record.key(prefix_), "it shares its name with a CNAME, so it may be hidden");
+    return true;
+  }
+  report_.not_copied(record.key(prefix_), objection);
+  return false;
+}
+
+void ZoneCopy::add(const dns::ZoneRecord& record) {
+  if (!accepts(record)) return;
+  record.is_soa() ? soa_records_.push_back(record) : write(record);
 }
 
 void ZoneCopy::add_soa_records() {
@@ -37,9 +45,15 @@ void ZoneCopy::write(const dns::ZoneRecord& record) {
   loader_.add_member(0, key, record.value);
 }
 
+void ZoneCopy::report_difference(std::string_view name, std::string_view how) {
+  if (!lenient_) return report_.differs(name, how);
+  cli::report(fmt::format("warning: {}: {}", cli::printable(name), cli::printable(how)));
+}
+
 Status ZoneCopy::report_conflicts(Target& target) {
   if (review_.is_signed()) {
-    report_.differs("DNSSEC", "answers are not signed; remove the zone's DS record at its parent");
+    report_difference("DNSSEC",
+                      "answers are not signed; remove the zone's DS record at its parent");
   }
   if (!merge_) return ok();
   std::string cursor = "0";
@@ -56,7 +70,7 @@ Status ZoneCopy::report_conflicts(Target& target) {
     for (const resp::Value& key : page[1].elements) {
       if (!key.text.starts_with(prefix_)) continue;
       const std::string conflict = review_.conflict_of(key.text.substr(prefix_.size()));
-      if (!conflict.empty()) report_.differs(key.text, conflict + "; DEL it if it is outdated");
+      if (!conflict.empty()) report_difference(key.text, conflict + "; DEL it if it is outdated");
     }
   } while (cursor != "0");
   return ok();

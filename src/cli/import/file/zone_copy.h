@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/import/file/loader.h"
+#include "cli/import/file/source.h"
 #include "frontend/dns/zone_review.h"
 
 namespace kvorum::import {
@@ -13,8 +14,12 @@ namespace kvorum::import {
 class ZoneCopy {
  public:
   // `review` has seen the whole file.
-  ZoneCopy(dns::ZoneReview& review, Loader& loader, Report& report, bool merge)
-      : review_(review), loader_(loader), report_(report), merge_(merge) {}
+  ZoneCopy(dns::ZoneReview& review, Loader& loader, Report& report, const FileOptions& options)
+      : review_(review),
+        loader_(loader),
+        report_(report),
+        merge_(options.merge),
+        lenient_(options.lenient) {}
 
   Status begin(Target& target);
   void add(const dns::ZoneRecord& record);
@@ -24,12 +29,16 @@ class ZoneCopy {
   Status report_conflicts(Target& target);
 
  private:
+  // Tells the user why, if it does not.
+  bool accepts(const dns::ZoneRecord& record);
   void write(const dns::ZoneRecord& record);
+  void report_difference(std::string_view name, std::string_view how);
 
   dns::ZoneReview& review_;
   Loader& loader_;
   Report& report_;
   const bool merge_;
+  const bool lenient_;
   std::string prefix_;
   // They come last, so that no secondary takes a new zone before it is complete.
   std::vector<dns::ZoneRecord> soa_records_;
