@@ -121,6 +121,7 @@ struct Config {
     std::string nameserver = "localhost";
     uint32_t ttl_s = 30;
     uint32_t negative_ttl_s = 1;
+    bool instance_details = true;
     uint64_t max_stale_ms = 10'000;
     bool serve_stale = false;
     uint32_t rate_limit = 1000;  // 0: none

@@ -196,5 +196,15 @@ class Instances(WithSecondary):
         self.assertEqual(listed(copy), self.transfer(dns.zone.Zone(DOMAIN)))
 
 
+class WithoutDetails(WithHttp):
+    flags = ["--dns.instance-details", "no", "--dns.ttl", "77"]
+
+    def test_fields_of_the_json_do_not_change_the_records(self):
+        self.write("SET", "services/web/a", instance(ONE, priority=10, weight=0, ttl=9000))
+        self.expect(PORTS, "SRV", [f"1 1 80 a.{WEB}."])
+        for name, kind in (PORTS, "SRV"), (WEB, "A"):
+            self.assertEqual([each.ttl for each in self.resolver.ask(name, kind).answer], [77])
+
+
 if __name__ == "__main__":
     unittest.main()

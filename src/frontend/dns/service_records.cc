@@ -29,22 +29,34 @@ Record pointer_record(const Settings& settings, const Record& address, const std
   return {owner, KNOT_RRTYPE_PTR, target, {}, in_zone ? Rank::kSpare : Rank::kReverse};
 }
 
-Record port_record(const client::Record& instance, client::Health health,
-                   const std::string& target) {
-  const bool warns = health == client::Health::kWarning;
-  const uint16_t weight = warns ? instance.warning_weight : instance.weight;
+// How resolvers are to use the records of an instance.
+struct Advice {
+  uint16_t priority = 1;
+  uint16_t weight = 1;
+  std::optional<uint32_t> ttl{};
+};
+
+Advice advice_for(const Settings& settings, const client::Record& instance, client::Health health) {
+  // Consul's API writes the JSON itself, so its fields cannot mean something else.
+  if (!settings.options.instance_details && !instance.is_registered) return {};
+  // Consul's clients expect that nothing is cached.
+  const bool is_uncached = instance.is_registered && settings.is_in_consuls_domain;
+  return {instance.priority,
+          health == client::Health::kWarning ? instance.warning_weight : instance.weight,
+          is_uncached ? 0 : instance.dns_ttl_s};
+}
+
+Record port_record(const Advice& advice, uint16_t port, const std::string& target) {
   return {{},
           KNOT_RRTYPE_SRV,
-          wire_u16(instance.priority) + wire_u16(weight) + wire_u16(instance.port) + target};
+          wire_u16(advice.priority) + wire_u16(advice.weight) + wire_u16(port) + target};
 }
 
 // An address comes before the records that depend on it.
 Result<std::vector<Record>> records_of(const Settings& settings, const client::InstanceName& name,
                                        const client::Record& record, client::Health health) {
   const Endpoint endpoint{record.address_kind, std::string(record.address), record.port};
-  // Consul's clients expect that nothing is cached.
-  const std::optional<uint32_t> ttl =
-      record.is_registered && settings.is_in_consuls_domain ? 0 : record.dns_ttl_s;
+  const Advice advice = advice_for(settings, record, health);
   const std::string& domain = settings.options.domain;
   const Result<ServiceNames> names = ServiceNames::of(name.service, domain);
   if (!names) return tl::unexpected(names.error());
@@ -63,13 +75,13 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   std::vector<Record> records;
   const auto add = [&](const std::string& owner, const Record& like, Rank rank) {
     if (owner.empty() || (like.type == KNOT_RRTYPE_SRV && endpoint.port == 0)) return;
-    records.push_back({owner, like.type, like.data, ttl, rank});
+    records.push_back({owner, like.type, like.data, advice.ttl, rank});
   };
   const Record address = address_record(endpoint);
   if (address.data.empty()) return fail("has a host name that DNS cannot carry");
   const bool is_host = address.type == kHostAlias;
   const std::string& target = is_host ? address.data : plain.empty() ? literal : plain;
-  const Record port = port_record(record, health, target);
+  const Record port = port_record(advice, record.port, target);
   if (!is_host || settings.layout.rule != InstanceRule::kPlain) {
     add(names->addresses, address, Rank::kOwn);
     add(plain, address, Rank::kOwn);
@@ -89,7 +101,7 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
     add(wire_name(fmt::format("_{}._{}.{}", name.service, tag, domain)), port, Rank::kSpare);
   }
   if (!is_host) {
-    records.emplace_back(pointer_record(settings, address, target)).ttl = ttl;
+    records.emplace_back(pointer_record(settings, address, target)).ttl = advice.ttl;
   }
   return records;
 }
