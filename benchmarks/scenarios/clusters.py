@@ -18,8 +18,7 @@ import report
 from common import ROOT, harness
 from etcd import ETCD_PROGRAM, Etcd
 
-sys.path.insert(0, str(ROOT / "tests/cluster"))
-from nodes import Cluster  # noqa: E402
+from tests.cluster.nodes import Cluster
 
 KEYS = 100_000
 VALUE_BYTES = 64

@@ -6,14 +6,11 @@ import pathlib
 import platform
 import statistics
 import subprocess
-import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/clients"))
-import harness  # noqa: E402  the servers and the client of the process tests
-import threads  # noqa: E402
+from tests.clients import harness, threads
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 harness.cache_arguments.clear()  # measured is what users run
 
 OK = b"+OK\r\n"

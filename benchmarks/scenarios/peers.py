@@ -19,8 +19,7 @@ import common
 import replicas
 from common import harness
 
-sys.path.insert(0, str(common.ROOT / "tests/cluster"))
-from nodes import Cluster  # noqa: E402
+from tests.cluster.nodes import Cluster
 
 KVORUM = "kvorum"
 IDLE_WINDOW_SECONDS = 0.03

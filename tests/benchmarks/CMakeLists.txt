@@ -1,12 +1,16 @@
 # The scenarios run, and the sweep keeps up with the commands. Nothing here is timed.
 if(TARGET kvorum AND NOT KVORUM_SANITIZE)
-  kvorum_process_test(benchmarks.coverage SCRIPT sweep_test.py ARGUMENTS Coverage Plot SECONDS 1)
+  kvorum_process_test(benchmarks.coverage SCRIPT sweep_test.py ARGUMENTS Coverage Plot SECONDS 1
+    IMPORTS benchmarks/scenarios)
   if(KVORUM_BENCHMARKS)
     kvorum_process_test(benchmarks.cells SCRIPT sweep_test.py ARGUMENTS Cells SECONDS 15 LOAD 2
+      IMPORTS benchmarks/scenarios
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
     kvorum_process_test(benchmarks.mixed SCRIPT mixed_test.py SECONDS 11 LOAD 2
+      IMPORTS benchmarks/scenarios
       LABELS long ENVIRONMENT KVORUM_COMMAND_LOAD=${CMAKE_BINARY_DIR}/benchmarks/command_load)
     kvorum_process_test(benchmarks.cache SCRIPT cache_test.py SECONDS 12 LOAD 2
+      IMPORTS benchmarks/scenarios
       LABELS long ENVIRONMENT KVORUM_CACHE_LOAD=${CMAKE_BINARY_DIR}/benchmarks/cache_load)
     kvorum_process_test(benchmarks.resume SCRIPT ../../benchmarks/scenarios/resume
       ARGUMENTS --kvorum ${CMAKE_BINARY_DIR}/kvorum --load ${CMAKE_BINARY_DIR}/benchmarks/watch_load

@@ -8,11 +8,10 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "benchmarks/scenarios"))
-import steps  # noqa: E402
-from common import harness  # noqa: E402
+import steps
+from common import harness
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOAD = os.environ.get("KVORUM_CACHE_LOAD", ROOT / "build/release/benchmarks/cache_load")
 REQUESTS = 200
 

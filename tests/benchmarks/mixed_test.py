@@ -9,15 +9,14 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "benchmarks/scenarios"))
-import cells  # noqa: E402
-import mixed_systems  # noqa: E402
-import peers  # noqa: E402
-import steps  # noqa: E402
-from common import harness  # noqa: E402
-from mixed_traffic import MIXES, strings  # noqa: E402
+import cells
+import mixed_systems
+import peers
+import steps
+from common import harness
+from mixed_traffic import MIXES, strings
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOAD = os.environ.get("KVORUM_COMMAND_LOAD", ROOT / "build/release/benchmarks/command_load")
 SECONDS = 0.01
 KEYS_MAX = 50

@@ -3,20 +3,18 @@
 
 import os
 import pathlib
-import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "benchmarks/scenarios"))
-import cells  # noqa: E402
-import peers  # noqa: E402
-import steps  # noqa: E402
-import sweep_coverage  # noqa: E402
-import sweep_plot  # noqa: E402
-import sweep_report  # noqa: E402
-from common import harness  # noqa: E402
+import cells
+import peers
+import steps
+import sweep_coverage
+import sweep_plot
+import sweep_report
+from common import harness
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOAD = os.environ.get("KVORUM_COMMAND_LOAD", ROOT / "build/release/benchmarks/command_load")
 SHAPE = steps.Shape(connections=4, pipeline=3, steps=20)
 

@@ -8,10 +8,9 @@ import tempfile
 import threading
 import unittest
 
-from targets import ALLOWED, Registry, Target, grpc_server, mute_port, redirect, wait
-
-import agents
-import certificates
+from tests.checks.targets import ALLOWED, Registry, Target, grpc_server, mute_port, redirect, wait
+from tests.clients import certificates
+from tests.consul import agents
 
 SERVING, NOT_SERVING = 1, 2
 

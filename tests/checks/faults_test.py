@@ -7,9 +7,9 @@ import threading
 import time
 import unittest
 
-from targets import ALLOWED, FENCE, Registry, Target, harness, mute_port, wait
-
-from nodes import STEADY, Cluster
+from tests.checks.targets import ALLOWED, FENCE, Registry, Target, mute_port, wait
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
 
 STATE = "services/_health/web/a/1"
 

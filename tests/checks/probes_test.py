@@ -9,10 +9,9 @@ import tempfile
 import unittest
 import unittest.mock
 
-from targets import ALLOWED, FENCE, Registry, Target, harness, mute_port, wait
-
-import agents
-import certificates
+from tests.checks.targets import ALLOWED, FENCE, Registry, Target, mute_port, wait
+from tests.clients import certificates, harness
+from tests.consul import agents
 
 # As in docs/guides/health-checks.md.
 RIGHTS = """~services/* ~/services/* +client|consistency +fetch +fetchall +psubscribe +ping

@@ -4,14 +4,11 @@ import concurrent.futures
 import contextlib
 import http.server
 import json
-import pathlib
 import socket
 import socketserver
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
-from agents import harness  # noqa: E402
+from tests.clients import harness
 
 ALLOWED = ["--services.check_networks", "127.0.0.1/32"]
 FENCE = "services/_health/_checker"

@@ -7,7 +7,8 @@ import signal
 import subprocess
 import unittest
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
 
 UNSHARE = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--kill-child"]
 # Leaves an orphan, and waits until that has been reaped.

@@ -6,9 +6,9 @@ import shutil
 import subprocess
 import unittest
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
-
-from certificates import Authority
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
+from tests.clients.certificates import Authority
 
 FILES = {"user": "app", "password-file": "password", "cacert": "ca", "cert": "cert", "key": "key"}
 TLS_ONLY = ("cacert", "cert", "key")

@@ -7,7 +7,8 @@ import os
 import subprocess
 import unittest
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
 
 TEMPLATE = """
 daemon off;

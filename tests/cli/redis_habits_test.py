@@ -3,15 +3,12 @@
 
 import contextlib
 import os
-import pathlib
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "clients"))
-import harness  # noqa: E402
-from same_folder import Server  # noqa: E402
+from tests.clients import harness
+from tests.clients.same_folder import Server
 
 READY = r"\d+:M \d\d \w{3} \d{4} \d\d:\d\d:\d\d\.\d{3} \* Ready to accept connections tcp\n"
 

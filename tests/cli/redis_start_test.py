@@ -10,14 +10,11 @@ import shutil
 import signal
 import ssl
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "clients"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
-from same_folder import Server  # noqa: E402
+from tests.clients import certificates, harness
+from tests.clients.same_folder import Server
 
 LIBRARY = "#!lua name=a\nredis.register_function('one', function() return 1 end)"
 WRITES = [

@@ -8,15 +8,13 @@ import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import Cluster, harness  # noqa: E402
-
-from certificates import Authority  # noqa: E402  isort: skip
+from tests.clients import harness
+from tests.clients.certificates import Authority
+from tests.cluster.nodes import Cluster
 
 WAIT_SECONDS = 60
 KEY = "services/web/a"

@@ -7,7 +7,8 @@ import struct
 import subprocess
 import unittest
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
 
 ONCE = ("--template", "template", "--to", "conf", "--once")
 ACL = "system.posix_acl_access"

@@ -8,7 +8,8 @@ import socket
 import threading
 import unittest
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
 
 SEED = int(os.environ.get("KVORUM_SEED", 28))
 HISTORY = "watch.history.max_bytes"

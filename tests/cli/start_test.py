@@ -4,14 +4,12 @@
 import hashlib
 import os
 import subprocess
-import sys
 import unittest
 from unittest import mock
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
-
-sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
-from nodes import Cluster  # noqa: E402
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 FORMS = ["{}\r\n", "\ufeff{}\n", "\n\n{}  \r\n\r\n"]
 HASH = hashlib.sha256(b"pw").hexdigest()

@@ -2,12 +2,10 @@
 
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 WAIT_SECONDS = 60
 

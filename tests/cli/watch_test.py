@@ -7,14 +7,12 @@ import json
 import random
 import signal
 import subprocess
-import sys
 import time
 import unittest
 
-from watch_case import WAIT_SECONDS, WatchCase, harness
-
-sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
-from nodes import Cluster  # noqa: E402
+from tests.cli.watch_case import WAIT_SECONDS, WatchCase
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 RECORD = ("--exec", "cat conf >> loaded")
 CHECK = ("--check", '! grep -q bad "$KVORUM_FILE"')

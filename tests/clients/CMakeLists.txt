@@ -11,15 +11,17 @@ target_compile_options(busy_machine PRIVATE -fno-threadsafe-statics)  # needs no
 set_target_properties(busy_machine PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 # kvorum_process_test(<name> SCRIPT <file> [ARGUMENTS ...] [ENVIRONMENT ...] [LABELS ...]
-#                     [SECONDS <s>] [LOAD <n>] [TIMEOUT <s>] [IN_CI_WITH address|thread ...])
+#                     [SECONDS <s>] [LOAD <n>] [TIMEOUT <s>] [IN_CI_WITH address|thread ...]
+#                     [IMPORTS <folder>])
 # A Python test that starts real server processes through harness.py.
 #   SECONDS     its usual duration without a sanitizer (default 5). The longest tests start first.
 #   LOAD        its weight for `ctest -j <twice the cores>`: 1 if it mostly waits (the default), 2 if
 #               it keeps a core busy, 3 if it loads a whole cluster.
 #   TIMEOUT     a guard against hanging (default 1800). It also applies with KVORUM_FULL_SIZE=1.
 #   IN_CI_WITH  the sanitizers that CI repeats it with. With any other, it gets the label `release`.
+#   IMPORTS     the folder of the scripts whose modules it tests, such as tools/reference.
 function(kvorum_process_test name)
-  cmake_parse_arguments(ARG "" "SCRIPT;SECONDS;LOAD;TIMEOUT"
+  cmake_parse_arguments(ARG "" "SCRIPT;SECONDS;LOAD;TIMEOUT;IMPORTS"
     "ARGUMENTS;ENVIRONMENT;LABELS;IN_CI_WITH" ${ARGN})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 5)
@@ -42,6 +44,11 @@ function(kvorum_process_test name)
   add_test(NAME ${test}
     COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGUMENTS})
   list(APPEND ARG_ENVIRONMENT ${KVORUM_TEST_ENVIRONMENT} KVORUM_BINARY=${CMAKE_BINARY_DIR}/kvorum)
+  set(python_path ${PROJECT_SOURCE_DIR})
+  if(ARG_IMPORTS)
+    string(APPEND python_path :${PROJECT_SOURCE_DIR}/${ARG_IMPORTS})
+  endif()
+  list(APPEND ARG_ENVIRONMENT PYTHONPATH=${python_path})
   if(NOT "packaging" IN_LIST ARG_LABELS)  # those run in other roots and as other users
     list(APPEND ARG_ENVIRONMENT LD_PRELOAD=$<TARGET_FILE:busy_machine>)
   endif()

@@ -9,7 +9,7 @@ import random
 import re
 import sys
 
-import harness
+from tests.clients import harness
 
 KEYS = ["a", "a:1", "a:2", "b:1", "b:22", "c", "A:1", "a*"]
 CHANNELS = ["news", "news.uk", "chat", "news*", "*"]

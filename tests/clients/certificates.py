@@ -6,7 +6,7 @@ import ssl
 import subprocess
 import time
 
-import harness
+from tests.clients import harness
 
 Pair = collections.namedtuple("Pair", "cert key")
 NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]

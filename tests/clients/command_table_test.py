@@ -4,7 +4,7 @@ and ACL categories. Exceptions are in two tables, and each of them must still be
 
 import sys
 
-import harness
+from tests.clients import harness
 
 # A line for each family or command that does not exist here. A name that ends with | stands for all
 # subcommands. Remove the line once the command exists.

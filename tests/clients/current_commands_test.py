@@ -20,7 +20,7 @@ import re
 import shlex
 import sys
 
-import harness
+from tests.clients import harness
 
 CASES = pathlib.Path(__file__).with_name("current_commands")
 PEERS = {"redis": "KVORUM_REDIS8", "valkey": "KVORUM_VALKEY"}

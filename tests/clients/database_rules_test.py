@@ -6,7 +6,7 @@ import http.client
 import tempfile
 import unittest
 
-import harness
+from tests.clients import harness
 
 DENIED = "No permissions to access database"
 EVERYTHING = ["reset", "on", ">pw", "~*", "&*", "+@all"]

@@ -23,7 +23,7 @@ import threading
 import time
 import unittest
 
-from ports import free_port
+from tests.clients.ports import free_port
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIPPED = 77
@@ -342,8 +342,7 @@ def running(kind, *arguments, parent=None):
     exit without an error, which also includes reports of a sanitizer. Its log is printed if the
     test fails."""
     if kind == "spread":
-        sys.path.append(str(ROOT / "tests/cluster"))
-        import spread  # not at the top, because it imports this module
+        from tests.cluster import spread  # not at the top, because it imports this module
 
         with spread.running(arguments) as nodes:
             yield nodes

@@ -4,7 +4,7 @@
 import sys
 import unittest
 
-import harness
+from tests.clients import harness
 
 MARKER = b"\0db"
 LOOKS_QUALIFIED = b"\0db\0\0\0\3key"

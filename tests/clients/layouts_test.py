@@ -8,8 +8,8 @@ import os
 import random
 import sys
 
-import harness
-from current_commands_test import running_peer
+from tests.clients import harness
+from tests.clients.current_commands_test import running_peer
 
 
 def hashes(chance):

@@ -6,7 +6,7 @@ import socket
 import sys
 import time
 
-import harness
+from tests.clients import harness
 
 # What fills a key, and how to read all of it. "%d" stands for the numbers of its elements.
 TYPES = {

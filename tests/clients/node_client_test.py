@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import sys
 
-import harness
+from tests.clients import harness
 
 
 def main():

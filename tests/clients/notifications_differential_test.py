@@ -7,8 +7,7 @@ import os
 import random
 import sys
 
-import harness
-import random_commands as commands
+from tests.clients import harness, random_commands as commands
 
 ROUNDS = 300
 TRANSACTIONS_PER_ROUND = 20

@@ -4,7 +4,7 @@
 import subprocess
 import sys
 
-import harness
+from tests.clients import harness
 
 TESTS = {"PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "MSET (10 keys)"}
 RUNS = {

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 
-import harness
+from tests.clients import harness
 
 
 class Cli:

@@ -5,7 +5,7 @@ import sys
 import threading
 import time
 
-import harness
+from tests.clients import harness
 
 try:
     import redis

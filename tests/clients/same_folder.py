@@ -1,6 +1,6 @@
 """A server that is first Redis and then kvorum, with the same command line and folder."""
 
-import harness
+from tests.clients import harness
 
 
 class Server(harness.Server):

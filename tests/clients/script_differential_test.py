@@ -14,7 +14,7 @@ import re
 import shlex
 import sys
 
-import harness
+from tests.clients import harness
 
 CASES = pathlib.Path(__file__).parent / "script_cases"
 RANDOM_SCRIPTS = 150

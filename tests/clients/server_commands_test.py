@@ -3,7 +3,7 @@
 
 import unittest
 
-import harness
+from tests.clients import harness
 
 
 class NodeCase(unittest.TestCase):

@@ -7,8 +7,7 @@ import random
 import re
 import sys
 
-import harness
-import random_commands as commands
+from tests.clients import harness, random_commands as commands
 
 STEPS = harness.sized(2500, 50_000)
 CONNECTIONS = 3

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-import harness
+from tests.clients import harness
 
 
 class StreamClaims(unittest.TestCase):

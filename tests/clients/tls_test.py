@@ -11,8 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
-import certificates
-import harness
+from tests.clients import certificates, harness
 
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
 IOREDIS = """

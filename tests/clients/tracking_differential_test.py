@@ -12,7 +12,7 @@ import os
 import random
 import sys
 
-import harness
+from tests.clients import harness
 
 STEPS = 4000
 LIFE_SECONDS = 1_000_000

@@ -4,7 +4,7 @@ all of it, so `--server redis` can verify this test."""
 
 import sys
 
-import harness
+from tests.clients import harness
 
 
 class Tracker:

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-import harness
+from tests.clients import harness
 
 RULES = ["reset", "on", ">hunter2-secret", "~mine/*", "%W~inbox/*", "&*", "+@all"]
 

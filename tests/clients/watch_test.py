@@ -4,7 +4,7 @@ levels. Also tests the keyspace notifications, which `--server redis` can verify
 
 import sys
 
-import harness
+from tests.clients import harness
 
 
 class Watch:

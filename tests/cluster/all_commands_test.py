@@ -13,8 +13,9 @@ import threading
 import time
 import unittest
 
-from any_command import CREATE, LIBRARY, SCRIPT, TEMPLATES, Commands
-from nodes import SMALL, Cluster, harness
+from tests.clients import harness
+from tests.cluster.any_command import CREATE, LIBRARY, SCRIPT, TEMPLATES, Commands
+from tests.cluster.nodes import SMALL, Cluster
 
 SEED = int(os.environ.get("KVORUM_SEED", random.randrange(1 << 30)))
 SECONDS = float(os.environ.get("KVORUM_SECONDS", harness.sized(10, 25)))

@@ -4,14 +4,12 @@ usual sizes are just above what feature level 6 allows."""
 
 import concurrent.futures
 import http.client
-import pathlib
 import select
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import STEADY, Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
 
 MIB = 1 << 20
 ARGUMENTS = harness.sized(140_000, 1_100_000)

@@ -9,14 +9,12 @@ import os
 import pathlib
 import resource
 import subprocess
-import sys
 import tempfile
 import unittest
 import uuid
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 
 def run(client, commands):

@@ -2,15 +2,13 @@
 """Clients that wait for elements on any node, while others add some on any node."""
 
 import collections
-import pathlib
 import sys
 import threading
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, STEADY, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, STEADY, Cluster
 
 JOBS = harness.sized(600, 2000)
 WORKERS_EACH = 4  # on each node

@@ -1,15 +1,11 @@
 #!/usr/bin/env python3
 """tls-auth-clients-user logs a client in as the user that its certificate names."""
 
-import pathlib
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
-from nodes import Cluster  # noqa: E402
+from tests.clients import certificates, harness
+from tests.cluster.nodes import Cluster
 
 WHO = ["ACL", "WHOAMI"]
 

@@ -2,14 +2,12 @@
 """The wall clock of one member is wrong, or jumps while it runs. No keys may expire early or stay,
 measured with the test's clock, which is correct."""
 
-import pathlib
 import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import Cluster
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 LIVES_SECONDS = 2.0
 PAUSE_SECONDS = 0.05

@@ -8,16 +8,14 @@ effect).
 """
 
 import os
-import pathlib
 import random
 import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import REMOVED_STATUS, SMALL, STEADY, Cluster
-from workload import Load
+from tests.clients import harness
+from tests.cluster.nodes import REMOVED_STATUS, SMALL, STEADY, Cluster
+from tests.cluster.workload import Load
 
 SECONDS = float(os.environ.get("KVORUM_CLUSTER_SECONDS", "0"))
 LEASE_SECONDS = 0.5  # about raft.election_timeout_ms

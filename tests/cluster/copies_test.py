@@ -7,21 +7,17 @@ import contextlib
 import itertools
 import json
 import os
-import pathlib
 import random
 import subprocess
-import sys
 import time
 import unittest
 
-from nodes import Cluster, harness
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import random_commands as commands  # noqa: E402
-from watching.connection import Connection  # noqa: E402
-from watching.key_copy import KeyCopy  # noqa: E402
-from watching.values import parse_id  # noqa: E402
-from watching.words import split_words  # noqa: E402
+from tests.clients import harness, random_commands as commands
+from tests.cluster.nodes import Cluster
+from tests.cluster.watching.connection import Connection
+from tests.cluster.watching.key_copy import KeyCopy
+from tests.cluster.watching.values import parse_id
+from tests.cluster.watching.words import split_words
 
 SEED = int(os.environ.get("KVORUM_SEED") or random.randrange(1 << 32))
 ROUNDS = 15

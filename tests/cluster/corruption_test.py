@@ -4,15 +4,13 @@ member must report what is damaged and stop, and never serve wrong data. The oth
 without an error. With an empty folder, the member can join again and receives everything."""
 
 import os
-import pathlib
 import random
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import STEADY, Cluster
-from workload import Load
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
+from tests.cluster.workload import Load
 
 # The log keeps all entries, and the store only contains what an explicit checkpoint has written.
 ONE_LOG = [

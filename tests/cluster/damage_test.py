@@ -8,8 +8,9 @@ import re
 import subprocess
 import unittest
 
-from nodes import STEADY, Cluster, harness
-from transfers import fill
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
+from tests.cluster.transfers import fill
 
 OPTIONS = [*STEADY, "--raft.max-tail-bytes", "64KiB", "--raft.check-interval-s", "0"]
 VALUES = {f"key:{number}.": random.Random(number).randbytes(1000) for number in range(600)}

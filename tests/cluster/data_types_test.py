@@ -2,16 +2,14 @@
 """Lists, sets, sorted sets, hashes and streams in several databases, and clients that wait for
 elements, while nodes fail."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from checkers.elements import Elements
-from nodes import SMALL, Cluster
-from checkers.queues import Queues
-from checkers.stream_groups import StreamGroups
+from tests.clients import harness
+from tests.cluster.checkers.elements import Elements
+from tests.cluster.checkers.queues import Queues
+from tests.cluster.checkers.stream_groups import StreamGroups
+from tests.cluster.nodes import SMALL, Cluster
 
 # A follower that misses this much needs a snapshot, and finds no history in it.
 SHORT = ["--raft.max-tail-bytes", "1048576", "--watch.history.max-bytes", "1000"]

@@ -1,18 +1,15 @@
 #!/usr/bin/env python3
 """More than 16 databases: Redis' replies, faults, users, and the ways in and out."""
 
-import pathlib
 import random
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import SMALL, Cluster  # noqa: E402
-from same_folder import Server  # noqa: E402
-from upgrade_test import refusal  # noqa: E402
+from tests.clients import harness
+from tests.clients.same_folder import Server
+from tests.cluster.nodes import SMALL, Cluster
+from tests.cluster.upgrade_test import refusal
 
 COUNT = 300
 MANY = ["--databases", str(COUNT)]

@@ -5,7 +5,8 @@ OnRedis shows that Redis does the same."""
 import itertools
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
 
 OPTIONS = [*STEADY, "--server.request-timeout-ms", "60000"]
 WAITS = [

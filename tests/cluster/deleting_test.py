@@ -8,9 +8,10 @@ import re
 import time
 import unittest
 
-from disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
-from nodes import STEADY, Cluster, Node, harness
-from upgrade_test import HOLD, unpack_release
+from tests.clients import harness
+from tests.cluster.disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
+from tests.cluster.nodes import STEADY, Cluster, Node
+from tests.cluster.upgrade_test import HOLD, unpack_release
 
 NO_HISTORY = ["--watch.history.max-bytes", "0"]
 UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"

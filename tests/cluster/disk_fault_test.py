@@ -3,17 +3,15 @@
 disk in three does not slow down the writes of the others. A node whose disk fails stops
 immediately; the others continue, and nothing acknowledged is lost."""
 
-import pathlib
 import re
 import select
 import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import Cluster
-from workload import Load
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
+from tests.cluster.workload import Load
 
 LEADER_SYNC_SECONDS = 0.2
 FOLLOWER_SYNC_SECONDS = 0.5

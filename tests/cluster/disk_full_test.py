@@ -13,9 +13,8 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-import nodes  # noqa: E402
+from tests.clients import harness
+from tests.cluster import nodes
 
 DISK_BYTES = 192 << 20
 BALLAST_BYTES = 48 << 20

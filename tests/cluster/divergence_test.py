@@ -3,14 +3,12 @@
 nothing may be changed."""
 
 import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, STEADY, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, STEADY, Cluster
 
 KEYS = 200
 

@@ -6,8 +6,9 @@ import shutil
 import subprocess
 import unittest
 
-from nodes import REMOVED_STATUS, Cluster, harness
-from peer import Peer, Refused
+from tests.clients import harness
+from tests.cluster.nodes import REMOVED_STATUS, Cluster
+from tests.cluster.peer import Peer, Refused
 
 SECRET = "a secret that all members of the cluster share"
 

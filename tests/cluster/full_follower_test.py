@@ -8,8 +8,9 @@ import shutil
 import subprocess
 import unittest
 
-from disk_full_test import SmallDisk, run_with_own_mounts
-from nodes import STEADY, Cluster, harness
+from tests.clients import harness
+from tests.cluster.disk_full_test import SmallDisk, run_with_own_mounts
+from tests.cluster.nodes import STEADY, Cluster
 
 DISK_BYTES = 80 << 20
 VALUE = random.Random(0).randbytes(250_000)

@@ -6,7 +6,8 @@ import threading
 import time
 import unittest
 
-from nodes import Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 TTL_MS = 4000
 LONG_GRACE = ["--services.grace_ms", "600000"]

@@ -6,11 +6,10 @@ import subprocess
 import sys
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
-from transfers import begin_transfer, fill
-
-sys.path.append(str(harness.ROOT / "tests/dns"))
-import lookups  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
+from tests.cluster.transfers import begin_transfer, fill
+from tests.dns import lookups
 
 SERVED = set(
     """auth hello ping echo quit reset readonly readwrite multi discard unwatch info role command

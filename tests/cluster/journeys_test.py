@@ -6,16 +6,13 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/clients"))
-import harness
-from checkers.events import parse_id
-from nodes import Cluster
+from tests.clients import harness
+from tests.cluster.checkers.events import parse_id
+from tests.cluster.nodes import Cluster
 
 
 class Watch:

@@ -5,7 +5,8 @@ import itertools
 import random
 import unittest
 
-from waiting_order_test import WaitingCase, harness
+from tests.clients import harness
+from tests.cluster.waiting_order_test import WaitingCase
 
 KEYS = ("urgent", "normal", "bulk")
 # How a client waits.

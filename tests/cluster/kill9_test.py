@@ -7,16 +7,14 @@ timing.
 """
 
 import os
-import pathlib
 import random
 import statistics
 import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from checkers.history import Violation, Writer, settle_all
+from tests.clients import harness
+from tests.cluster.checkers.history import Violation, Writer, settle_all
 
 WRITERS = 4
 WINDOW = 48  # maximum number of pending operations of a writer

@@ -2,15 +2,13 @@
 """Collections of more than 100,000 elements each reach a new member in a snapshot, and return from
 a backup."""
 
-import pathlib
 import shutil
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, Cluster
 
 ELEMENTS = 100_500
 TOGETHER = 1_500  # elements in one command, or in one pipeline

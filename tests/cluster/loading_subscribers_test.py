@@ -6,7 +6,8 @@ import shutil
 import time
 import unittest
 
-from nodes import WAIT_SECONDS, Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import WAIT_SECONDS, Cluster
 
 # It takes long to execute, but only a few bytes in the log.
 SLOW = "redis.call('INCR', 'calls') redis.call('PUBLISH', 'news', 'old') for i = 1, 5e6 do end"

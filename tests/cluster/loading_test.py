@@ -2,14 +2,11 @@
 """A node that has a long log to replay answers LOADING until it is done, as Redis does while it
 reads its data, and INFO says how far it is."""
 
-import pathlib
 import shutil
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 # It takes long to execute, but only a few bytes in the log.
 SLOW = "redis.call('incr', 'calls') for i = 1, 5e6 do end"

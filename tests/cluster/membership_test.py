@@ -3,18 +3,16 @@
 wrong, with real processes. Growing and shrinking under load is in cluster_test.py."""
 
 import os
-import pathlib
 import subprocess
 import sys
 import threading
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import REMOVED_STATUS, SMALL, STEADY, Cluster
-from peer import Peer, Refused
-from workload import Load
+from tests.clients import harness
+from tests.cluster.nodes import REMOVED_STATUS, SMALL, STEADY, Cluster
+from tests.cluster.peer import Peer, Refused
+from tests.cluster.workload import Load
 
 SEGMENTS_OF_DATA = 8  # more log than is kept
 VALUE_BYTES = 64 * 1024

@@ -4,15 +4,13 @@ heartbeats. So linearizable reads, which need a round of heartbeats, continue, a
 wait for their turn."""
 
 import concurrent.futures
-import pathlib
 import select
 import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import STEADY, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
 
 LARGE_BYTES = 32 << 20
 RATE = 16 << 20  # bytes a second

@@ -4,7 +4,7 @@ import shutil
 import threading
 import time
 
-from nodes import harness
+from tests.clients import harness
 
 SHORT_SECONDS = (0.05, 1.5)
 LONG_SECONDS = (1.5, 6.0)

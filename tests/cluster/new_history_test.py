@@ -9,7 +9,8 @@ import sys
 import time
 import unittest
 
-from nodes import Cluster, contents, harness
+from tests.clients import harness
+from tests.cluster.nodes import Cluster, contents
 
 DRAW = "return redis.call('RPUSH', KEYS[1], redis.call('SPOP', KEYS[2]), math.random(1000000))"
 

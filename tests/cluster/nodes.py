@@ -11,15 +11,13 @@ import os
 import pathlib
 import re
 import shutil
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from clock import Clock  # noqa: E402
-from disk import Disk  # noqa: E402
-from pacing.pacer import PacedClock  # noqa: E402
-from proxy import Proxy  # noqa: E402
+from tests.clients import harness
+from tests.cluster.clock import Clock
+from tests.cluster.disk import Disk
+from tests.cluster.pacing.pacer import PacedClock
+from tests.cluster.proxy import Proxy
 
 WAIT_SECONDS = 60
 CALL_SECONDS = 30.0  # longer than server.request_timeout_ms, so the node's answer decides

@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """What programs ask about each other is the same on every node, also when nodes fail."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import SMALL, WAIT_SECONDS, Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
 
 OPTIONS = [*SMALL, "--server.request-timeout-ms", "30000", "--raft.election-timeout-ms", "1000"]
 PUBLISH = "return redis.call('publish', ARGV[1], 'text')"

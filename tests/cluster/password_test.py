@@ -3,15 +3,12 @@
 
 import hashlib
 import subprocess
-import sys
 import unittest
 
-from nodes import SMALL, WAIT_SECONDS, Cluster, harness
-
-sys.path.append(str(harness.ROOT / "tests/dns"))
-sys.path.append(str(harness.ROOT / "tests/cluster/releases"))
-import lookups  # noqa: E402
-from releases_test import unpack  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
+from tests.cluster.releases.releases_test import unpack
+from tests.dns import lookups
 
 OPTIONS = [*SMALL, "--raft.secret", "between the members", "--server.request-timeout-ms", "30000"]
 PASSWORDS = {hashlib.sha256(each.encode()).hexdigest().encode(): each for each in "abc"}

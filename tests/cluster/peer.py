@@ -4,11 +4,8 @@ describes the handshake."""
 import hashlib
 import hmac
 import secrets
-import sys
-import pathlib
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 
 class Refused(Exception):

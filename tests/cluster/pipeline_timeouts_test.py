@@ -5,7 +5,8 @@ import itertools
 import time
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
 
 TIMEOUT_SECONDS = 2
 OPTIONS = ["--server.request-timeout-ms", str(TIMEOUT_SECONDS * 1000)]

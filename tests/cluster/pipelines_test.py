@@ -9,8 +9,9 @@ import contextlib
 import os
 import unittest
 
-from checkers.pipelines import Pipelines
-from nodes import SMALL, STEADY, Cluster, harness
+from tests.clients import harness
+from tests.cluster.checkers.pipelines import Pipelines
+from tests.cluster.nodes import SMALL, STEADY, Cluster
 
 ROUNDS = int(os.environ.get("KVORUM_CLUSTER_ROUNDS", harness.sized(1, 5)))
 CLIENTS = 8

@@ -8,7 +8,8 @@ import socket
 import time
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
 
 WRITES = 20
 # The node discards input for 3 s, unless the client is silent for 1 s. The margins are for a busy

@@ -2,16 +2,14 @@
 """Tests the network of the cluster tests with the test's own sockets."""
 
 import contextlib
-import pathlib
 import socket
 import sys
 import threading
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from proxy import PIECE, Proxy
+from tests.clients import harness
+from tests.cluster.proxy import PIECE, Proxy
 
 QUIET_SECONDS = 0.3
 

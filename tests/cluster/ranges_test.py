@@ -6,7 +6,8 @@ import re
 import subprocess
 import unittest
 
-from nodes import Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 SECONDS = 60
 

@@ -2,16 +2,14 @@
 """Recovery from disasters: everything lost except a backup, a lost quorum, and a data folder
 restored from an old copy. Uses real processes and the commands of an operator."""
 
-import pathlib
 import shutil
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from membership_test import ENDED_SECONDS, MembershipCase
-from nodes import REMOVED_STATUS
+from tests.clients import harness
+from tests.cluster.membership_test import ENDED_SECONDS, MembershipCase
+from tests.cluster.nodes import REMOVED_STATUS
 
 
 def tool(*arguments):

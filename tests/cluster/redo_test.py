@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """Killed nodes load their redo files, and then have the data of one that has replayed its log."""
 
-import pathlib
 import random
 import re
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import STEADY, Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
 
 NO_CHECKPOINTS = ["--storage.checkpoint-interval-s", "3600"]
 # Files are written when execution has taken some time.

@@ -7,7 +7,8 @@ import socket
 import threading
 import unittest
 
-from nodes import Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 VALUE = b"x" * 1_000_000
 SECONDS = 60

@@ -5,7 +5,8 @@ member that does not have the change yet. What it does not forbid goes on."""
 import os
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
 
 OPTIONS = [*STEADY, "--server.request-timeout-ms", "30000"]
 EVERYTHING = ("on", ">word", "~*", "&*", "+@all")

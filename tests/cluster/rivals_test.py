@@ -9,9 +9,10 @@ import sys
 import unittest
 import urllib.request
 
-from nodes import REMOVED_STATUS, WAIT_SECONDS, harness, pairs
-from sites_test import SitesCase, reply, status, wait, wait_kinds
-from takeover_test import SECRET, takeover
+from tests.clients import harness
+from tests.cluster.nodes import REMOVED_STATUS, WAIT_SECONDS, pairs
+from tests.cluster.sites_test import SitesCase, reply, status, wait, wait_kinds
+from tests.cluster.takeover_test import SECRET, takeover
 
 CHECKS = ["--services.check-networks", "127.0.0.0/8"]
 

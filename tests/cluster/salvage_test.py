@@ -6,8 +6,9 @@ import random
 import subprocess
 import unittest
 
-from damage_test import flip
-from nodes import Cluster, contents, harness
+from tests.clients import harness
+from tests.cluster.damage_test import flip
+from tests.cluster.nodes import Cluster, contents
 
 VALUES = {f"key:{number:03}": random.Random(number).randbytes(1000) for number in range(600)}
 # They are in one page.

@@ -7,10 +7,11 @@ import random
 import time
 import unittest
 
-from nodes import STEADY, WAIT_SECONDS, Cluster, harness
-from scenes import steps
-from scenes.races import Recorder
-from scenes.stage import Candidate, Difference, Reference
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
+from tests.cluster.scenes import steps
+from tests.cluster.scenes.races import Recorder
+from tests.cluster.scenes.stage import Candidate, Difference, Reference
 
 SEED = int(os.environ.get("KVORUM_SEED", random.randrange(10**9)))
 SECONDS = harness.sized(9, 300)  # for each case

@@ -3,13 +3,11 @@
 
 import contextlib
 import hashlib
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, WAIT_SECONDS, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
 
 # Periodic comparisons would add log entries.
 OPTIONS = [*SMALL, "--raft.check-interval-s", "0", "--server.request-timeout-ms", "30000"]

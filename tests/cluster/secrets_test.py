@@ -5,7 +5,8 @@ import re
 import subprocess
 import unittest
 
-from nodes import Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 OPTION = "watch.history.secret_prefixes"
 SECRET = b"hunter2-hunter2"

@@ -3,16 +3,13 @@
 
 import itertools
 import os
-import pathlib
 import random
 import socket
 import struct
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import STEADY, Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
 
 SEED = int(os.environ.get("KVORUM_SEED", "1"))
 READS = "return redis.call('GET', KEYS[1])"

@@ -7,14 +7,12 @@ import sys
 import unittest
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "dns"))
-import harness  # noqa: E402
-from lookups import DOMAIN, Resolver, free_port  # noqa: E402
-from membership_test import MembershipCase  # noqa: E402
-from nodes import WAIT_SECONDS, Cluster  # noqa: E402
-from watchers import ARGUMENTS, Watchers  # noqa: E402
-from workload import Load  # noqa: E402
+from tests.clients import harness
+from tests.cluster.membership_test import MembershipCase
+from tests.cluster.nodes import WAIT_SECONDS, Cluster
+from tests.cluster.watchers import ARGUMENTS, Watchers
+from tests.cluster.workload import Load
+from tests.dns.lookups import DOMAIN, Resolver, free_port
 
 # What the manual recommends for voters in several sites.
 SPREAD = ["--raft.election-timeout-ms", "1000", "--raft.heartbeat-interval-ms", "100"]

@@ -4,8 +4,9 @@
 import sys
 import unittest
 
-from nodes import SMALL, STEADY, WAIT_SECONDS, Cluster, harness
-from transfers import begin_transfer, fill
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, STEADY, WAIT_SECONDS, Cluster
+from tests.cluster.transfers import begin_transfer, fill
 
 OPTIONS = [*STEADY, "--storage.wal-segment-bytes", "1MiB", "--raft.max-catch-up-bytes", "1"]
 # Reads until the key `done` exists, which it can only see in a new view.

@@ -14,9 +14,10 @@ import subprocess
 import time
 import unittest
 
-from disk_full_test import SmallDisk, run_with_own_mounts
-from nodes import Cluster, Node, harness
-from upgrade_test import unpack_release
+from tests.clients import harness
+from tests.cluster.disk_full_test import SmallDisk, run_with_own_mounts
+from tests.cluster.nodes import Cluster, Node
+from tests.cluster.upgrade_test import unpack_release
 
 MIB = 1 << 20
 SECONDS = 120

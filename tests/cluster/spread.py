@@ -6,8 +6,8 @@ import itertools
 import socket
 import threading
 
-import harness
-from nodes import Cluster
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 # An election on a busy machine would end commands that the programs under test do not repeat.
 OPTIONS = ["--raft.election-timeout-ms", "3000", "--server.request-timeout-ms", "30000"]

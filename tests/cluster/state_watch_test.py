@@ -11,7 +11,8 @@ import subprocess
 import threading
 import unittest
 
-from nodes import Cluster, harness
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 MIB = 1 << 20
 

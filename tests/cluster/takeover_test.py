@@ -13,9 +13,10 @@ import threading
 import time
 import unittest
 
-from nodes import REMOVED_STATUS, WAIT_SECONDS, Cluster, harness, pairs
-from peer import Peer
-from sites_test import SitesCase, kinds, member, reply, status, wait, wait_kinds
+from tests.clients import harness
+from tests.cluster.nodes import REMOVED_STATUS, WAIT_SECONDS, Cluster, pairs
+from tests.cluster.peer import Peer
+from tests.cluster.sites_test import SitesCase, kinds, member, reply, status, wait, wait_kinds
 
 SECRET = ["--raft.secret", "a secret of the members"]
 PROMISE_SECONDS = 120

@@ -5,10 +5,8 @@ import os
 import subprocess
 import unittest
 
-import nodes
-from nodes import harness
-
-import certificates  # on the path once nodes is imported
+from tests.clients import certificates, harness
+from tests.cluster import nodes
 
 
 class TlsNode(nodes.Node):

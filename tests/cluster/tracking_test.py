@@ -3,15 +3,12 @@
 tells it otherwise, whichever node a change came through and whatever happens to the nodes
 meanwhile."""
 
-import pathlib
 import random
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, STEADY, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, STEADY, Cluster
 
 KEYS = [f"key:{number}" for number in range(8)]
 VALUE_BYTES = 64 * 1024

@@ -2,7 +2,7 @@
 
 import random
 
-from nodes import harness
+from tests.clients import harness
 
 
 def fill(client, prefix, count=40):

@@ -12,9 +12,8 @@ import sys
 import tarfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, Cluster, pairs
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, Cluster, pairs
 
 FOLDERS = pathlib.Path(__file__).resolve().parent / "testdata"
 YEAR_2100_MS = 4_102_444_800_000

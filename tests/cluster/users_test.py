@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """Users are the same on all nodes, also on one that joins or has missed a change."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from nodes import SMALL, WAIT_SECONDS, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
 
 OPTIONS = [*SMALL, "--server.request-timeout-ms", "30000"]
 TRESPASS = "redis.call('incr', 'mine') redis.pcall('incr', 'other')"

@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """The order in which waiting clients are served, and how many log entries that takes."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from nodes import STEADY, WAIT_SECONDS, Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
 
 # How a client waits, and what serves it. "{}" is the element.
 KINDS = (

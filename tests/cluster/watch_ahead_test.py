@@ -7,8 +7,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-import nodes
-from nodes import harness
+from tests.clients import harness
+from tests.cluster import nodes
 
 
 class WatchAhead(unittest.TestCase):

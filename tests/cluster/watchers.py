@@ -4,18 +4,15 @@ the last change they know. Some read slowly. events.py checks what they received
 
 import collections
 import itertools
-import pathlib
 import random
 import socket
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-from checkers import events  # noqa: E402
-import harness  # noqa: E402
-from checkers.linearizability import NOT_INTEGER, UNKNOWN  # noqa: E402
-from workload import VERSIONED_KEYS  # noqa: E402
+from tests.clients import harness
+from tests.cluster.checkers import events
+from tests.cluster.checkers.linearizability import NOT_INTEGER, UNKNOWN
+from tests.cluster.workload import VERSIONED_KEYS
 
 # Options for nodes whose watchers must not miss anything: a long history, and queues that are often
 # full.

@@ -2,18 +2,16 @@
 nothing. Otherwise they must be told what they missed."""
 
 import os
-import pathlib
 import random
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
-from checkers.events import History
-from nemesis import Nemesis
-from nodes import SMALL, Cluster
-from watchers import ARGUMENTS, Watcher, Watchers, floor_of, last_change
-from workload import Load
+from tests.clients import harness
+from tests.cluster.checkers.events import History
+from tests.cluster.nemesis import Nemesis
+from tests.cluster.nodes import SMALL, Cluster
+from tests.cluster.watchers import ARGUMENTS, Watcher, Watchers, floor_of, last_change
+from tests.cluster.workload import Load
 
 ROUNDS = int(os.environ.get("KVORUM_CLUSTER_ROUNDS", "1"))
 SHORT_HISTORY = ["--watch.history.max-bytes", "20000", "--watch.progress-interval-ms", "300"]

@@ -7,15 +7,12 @@ transaction keeps equal, totals that are counted with WATCH, and a private key f
 """
 
 import itertools
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from checkers.linearizability import NOT_INTEGER, UNKNOWN, Operation, check_all
-from checkers.sequential import Reader, Versions
-from checkers.worker import Lost, Worker, Workers, Wrong
+from tests.clients import harness
+from tests.cluster.checkers.linearizability import NOT_INTEGER, UNKNOWN, Operation, check_all
+from tests.cluster.checkers.sequential import Reader, Versions
+from tests.cluster.checkers.worker import Lost, Worker, Workers, Wrong
 
 LIST_SECONDS = 0.5  # then starts a new list
 KEYS_SECONDS = 3.0  # then uses new keys

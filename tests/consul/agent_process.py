@@ -5,7 +5,8 @@ import signal
 import subprocess
 import tempfile
 
-from agents import Agent, harness
+from tests.clients import harness
+from tests.consul.agents import Agent
 
 
 class AgentProcess(Agent):

@@ -10,11 +10,10 @@ import socket
 import tempfile
 import unittest
 
-from agent_process import AgentProcess
-from agents import harness, one_node, three_nodes
-from registrations import PASSING, REGISTER, eventually, ids, put, register, web_server
-
-import certificates  # isort: skip
+from tests.clients import certificates, harness
+from tests.consul.agent_process import AgentProcess
+from tests.consul.agents import one_node, three_nodes
+from tests.consul.registrations import PASSING, REGISTER, eventually, ids, put, register, web_server
 
 try:
     import dns.message

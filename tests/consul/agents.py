@@ -7,11 +7,10 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import Cluster, harness  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 NODE_NAME = "kvorum"
 LOCAL_CHECKS = ["--services.check_networks", "127.0.0.0/8"]

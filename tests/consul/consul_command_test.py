@@ -7,8 +7,9 @@ import pathlib
 import subprocess
 import tempfile
 
-from agents import consul_program, harness
-from kv_support import FailOverCase, main, until
+from tests.clients import harness
+from tests.consul.agents import consul_program
+from tests.consul.kv_support import FailOverCase, main, until
 
 
 class Commands(FailOverCase):

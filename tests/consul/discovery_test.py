@@ -8,8 +8,9 @@ import subprocess
 import tempfile
 import unittest
 
-from agents import LOCAL_CHECKS, Agent, harness, three_nodes
-from registrations import PASSING, eventually, kill_leader, put, register, web_server
+from tests.clients import harness
+from tests.consul.agents import LOCAL_CHECKS, Agent, three_nodes
+from tests.consul.registrations import PASSING, eventually, kill_leader, put, register, web_server
 
 
 class Case(unittest.TestCase):

@@ -6,8 +6,9 @@ import json
 import subprocess
 import unittest
 
-from agents import harness, one_node
-from kv_support import entry, new_session
+from tests.clients import harness
+from tests.consul.agents import one_node
+from tests.consul.kv_support import entry, new_session
 
 FLAGS = 2**64 - 1
 EXPORT = [

@@ -7,8 +7,8 @@ import re
 import unittest
 import urllib.parse
 
-from agents import one_node, real_consul
-from kv_support import operation
+from tests.consul.agents import one_node, real_consul
+from tests.consul.kv_support import operation
 
 SEED = int(os.environ.get("KVORUM_SEED", 1))
 KEYS = ["a", "ab", "a/", "a/b", "a/b/c", "a/B", "b/é", 'b/"*', "c d"]

@@ -9,8 +9,8 @@ import subprocess
 import threading
 
 import consul
-from agents import harness
-from kv_support import FailOverCase, main, operation, until
+from tests.clients import harness
+from tests.consul.kv_support import FailOverCase, main, operation, until
 
 MODULES = os.environ.get("KVORUM_NODE_MODULES", str(harness.ROOT / "build/clients/node_modules"))
 

@@ -5,7 +5,8 @@ import contextlib
 import sys
 import unittest
 
-from agents import LOCAL_CHECKS, harness, real_consul, three_nodes
+from tests.clients import harness
+from tests.consul.agents import LOCAL_CHECKS, real_consul, three_nodes
 
 
 def operation(verb, key, value=b"", **fields):

@@ -4,8 +4,9 @@ import concurrent.futures
 import tempfile
 import unittest
 
-from agents import Agent, Cluster, harness, one_node
-from kv_support import entry, new_session, operation, until
+from tests.clients import harness
+from tests.consul.agents import Agent, Cluster, one_node
+from tests.consul.kv_support import entry, new_session, operation, until
 
 # As in docs/reference/consul-kv.md.
 KV_RULES = "~consul/kv/app/* +fetch +fetchall +eval +evalsha +set +hset +del".split()

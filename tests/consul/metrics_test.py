@@ -6,8 +6,9 @@ import socket
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from agents import LOCAL_CHECKS, Agent, harness, one_node
-from kv_support import new_session, until
+from tests.clients import harness
+from tests.consul.agents import LOCAL_CHECKS, Agent, one_node
+from tests.consul.kv_support import new_session, until
 
 
 class Metrics(unittest.TestCase):

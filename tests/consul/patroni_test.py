@@ -14,8 +14,8 @@ import tempfile
 import threading
 
 import psycopg2
-from agents import harness
-from kv_support import FailOverCase, entry, main, until
+from tests.clients import harness
+from tests.consul.kv_support import FailOverCase, entry, main, until
 
 
 class Database:

@@ -5,7 +5,8 @@ import itertools
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from agents import Agent, harness, one_node, three_nodes
+from tests.clients import harness
+from tests.consul.agents import Agent, one_node, three_nodes
 
 WEB = "/v1/catalog/service/web"
 

@@ -12,8 +12,9 @@ import re
 import time
 import unittest
 
-from agents import NODE_NAME, harness, one_node, real_consul
-from random_requests import KEYS, Request, Requests
+from tests.clients import harness
+from tests.consul.agents import NODE_NAME, one_node, real_consul
+from tests.consul.random_requests import KEYS, Request, Requests
 
 STEPS = 150
 WATCHED = f"""agent/services agent/checks catalog/services catalog/nodes catalog/service/web

@@ -9,7 +9,7 @@ import json
 import random
 import urllib.parse
 
-from agents import NODE_NAME
+from tests.consul.agents import NODE_NAME
 
 # An id keeps its service, because Consul leaves the old name in its checks and misses the change.
 IDS = {"a": "web", "b": "db", "web": "web", "x y:80": "my_api.v2", "_é/1@%+": "web"}

@@ -5,7 +5,7 @@ import http.server
 import threading
 import urllib.parse
 
-from agents import harness
+from tests.clients import harness
 
 PASSING = {"TTL": "10m", "Status": "passing"}
 REGISTER = "/v1/agent/service/register"

@@ -5,8 +5,8 @@ import json
 import re
 import unittest
 
-from agents import one_node, real_consul
-from registrations import PASSING, quote
+from tests.consul.agents import one_node, real_consul
+from tests.consul.registrations import PASSING, quote
 
 REGISTER = "agent/service/register"
 WEB = {"Name": "web", "ID": "a", "Address": "127.0.0.2", "Port": 80, "Tags": ["x", "y"]}

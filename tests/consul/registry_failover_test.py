@@ -6,8 +6,9 @@ import contextlib
 import http.client
 import unittest
 
-from agents import LOCAL_CHECKS, harness, three_nodes
-from registrations import eventually, kill_leader, web_server
+from tests.clients import harness
+from tests.consul.agents import LOCAL_CHECKS, three_nodes
+from tests.consul.registrations import eventually, kill_leader, web_server
 
 try:
     import consul

@@ -7,8 +7,8 @@ import json
 import sys
 import unittest
 
-from agents import one_node, real_consul, three_nodes
-from registrations import PASSING, REGISTER, eventually, ids, put, quote, register
+from tests.consul.agents import one_node, real_consul, three_nodes
+from tests.consul.registrations import PASSING, REGISTER, eventually, ids, put, quote, register
 
 REAL = "--real-consul" in sys.argv
 WEB = "/v1/health/service/web"

@@ -5,8 +5,8 @@ import concurrent.futures
 import json
 import unittest
 
-from agents import one_node
-from registrations import PASSING, REGISTER, eventually, ids, put, quote, register
+from tests.consul.agents import one_node
+from tests.consul.registrations import PASSING, REGISTER, eventually, ids, put, quote, register
 
 WEB = "/v1/health/service/web"
 SERVERS = {"consul": []}

@@ -8,8 +8,9 @@ import re
 import socket
 import unittest
 
-from agents import harness, one_node
-from kv_support import entry, new_session, operation, until
+from tests.clients import harness
+from tests.consul.agents import one_node
+from tests.consul.kv_support import entry, new_session, operation, until
 
 MIB = 1 << 20
 NO_ROOM = b"does not fit into server.max_pending_bytes"

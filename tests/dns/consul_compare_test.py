@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """A node and a real Consul get the same registrations, and give the same DNS answers."""
 
-import pathlib
 import sys
 
-from lookups import Resolver, dns, free_port, harness, serving, wait
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
-from agents import Agent, real_consul  # noqa: E402
+from tests.clients import harness
+from tests.consul.agents import Agent, real_consul
+from tests.dns.lookups import Resolver, dns, free_port, serving, wait
 
 META = {"k": "v w`=", "rfc1035-x": "raw"}
 NODES = {"n1": "192.0.2.1", "N2.x": "2001:db8::1", "h": "ext.example.com", "ill": "192.0.2.4"}

@@ -2,17 +2,25 @@
 """Consul's domain at the DNS port, and the registry that this port shares with the Consul port."""
 
 import contextlib
-import pathlib
 import socket
-import sys
 import unittest
 
-from haproxy_test import HAPROXY, addresses_in_use
-from lookups import DOMAIN, HOST, WAIT_SECONDS, Resolver, dns, free_port, harness
-from lookups import program, serving, serving_cluster, texts, wait
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
-from agents import Agent  # noqa: E402
+from tests.clients import harness
+from tests.consul.agents import Agent
+from tests.dns.haproxy_test import HAPROXY, addresses_in_use
+from tests.dns.lookups import (
+    DOMAIN,
+    HOST,
+    WAIT_SECONDS,
+    Resolver,
+    dns,
+    free_port,
+    program,
+    serving,
+    serving_cluster,
+    texts,
+    wait,
+)
 
 HAPROXY_CONFIGURATION = """global
   maxconn 100

@@ -7,9 +7,10 @@ import subprocess
 import unittest
 import urllib.request
 
-import lookups
-from dns_test import ONE, TWO, ZONE, OneNode, addresses
-from lookups import DOMAIN, HOST, WAIT_SECONDS, dns, harness, texts, wait
+from tests.clients import harness
+from tests.dns import lookups
+from tests.dns.dns_test import ONE, TWO, ZONE, OneNode, addresses
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts, wait
 
 SECRET = base64.b64encode(b"a secret of thirty-two bytes....").decode()
 

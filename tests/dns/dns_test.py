@@ -10,7 +10,8 @@ import subprocess
 import time
 import unittest
 
-from lookups import DOMAIN, HOST, WAIT_SECONDS, dns, harness, serving, serving_cluster, texts, wait
+from tests.clients import harness
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, serving_cluster, texts, wait
 
 ZONE = "example.com"
 ONE, TWO, THREE = "192.0.2.1", "192.0.2.2", "192.0.2.3"

@@ -10,7 +10,8 @@ import socket
 import sys
 import threading
 
-from lookups import DOMAIN, HOST, WAIT_SECONDS, harness, program, serving, wait
+from tests.clients import harness
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, program, serving, wait
 
 HAPROXY = "/usr/sbin/haproxy"
 CONFIGURATION = """global

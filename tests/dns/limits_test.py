@@ -5,7 +5,8 @@ import socket
 import unittest
 import urllib.request
 
-from lookups import DOMAIN, HOST, WAIT_SECONDS, dns, harness, serving, wait
+from tests.clients import harness
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, wait
 
 SECRET = "c2VjcmV0IG9mIHRoZSB0ZXN0cw=="
 QUERY = dns.message.make_query("long.test", "TXT", payload=4096)

@@ -1,13 +1,11 @@
 """What the DNS tests and the DNS benchmark share: queries, servers, and third-party programs."""
 
 import contextlib
-import pathlib
 import socket
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import Cluster, harness  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 try:
     import dns.edns

@@ -3,7 +3,7 @@ The tests of earlier releases load this file too (cluster/releases/differences.p
 
 import subprocess
 
-import lookups
+from tests.dns import lookups
 
 
 def wait_for_reload(secondary):

@@ -9,9 +9,10 @@ import shutil
 import subprocess
 import sys
 
-import lookups
-from lookups import DOMAIN, HOST, harness
-from nsd_reload import wait_for_reload
+from tests.clients import harness
+from tests.dns import lookups
+from tests.dns.lookups import DOMAIN, HOST
+from tests.dns.nsd_reload import wait_for_reload
 
 ZONE = """zone:
   name: {name}

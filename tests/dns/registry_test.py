@@ -5,10 +5,10 @@ import json
 import random
 import unittest
 
-import lookups
-from discovery_test import WithHttp
-from dns_test import HOUR_MS, ONE, THREE, TWO
-from lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts, wait
+from tests.dns import lookups
+from tests.dns.discovery_test import WithHttp
+from tests.dns.dns_test import HOUR_MS, ONE, THREE, TWO
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts, wait
 
 WEB, PORTS = f"web.{DOMAIN}", f"_web._tcp.{DOMAIN}"
 REVERSE_ZONE = "10.in-addr.arpa"

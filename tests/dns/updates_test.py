@@ -11,7 +11,8 @@ import types
 import unittest
 from unittest import mock
 
-from lookups import DOMAIN, HOST, WAIT_SECONDS, dns, harness, serving, serving_cluster, wait
+from tests.clients import harness
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, serving_cluster, wait
 
 try:
     from certbot_dns_rfc2136._internal.dns_rfc2136 import Authenticator

@@ -5,9 +5,10 @@ import pathlib
 import subprocess
 import unittest
 
-from dns_test import ONE, TWO
-from lookups import dns, harness, texts
-from registry_test import WithSecondary
+from tests.clients import harness
+from tests.dns.dns_test import ONE, TWO
+from tests.dns.lookups import dns, texts
+from tests.dns.registry_test import WithSecondary
 
 ZONE = "zone.test"
 HEAD = f"$ORIGIN {ZONE}.\n@ 60 SOA ns admin 1 60 60 600 300\n@ NS ns\nns A {ONE}\n"

@@ -4,7 +4,7 @@
 import re
 import unittest
 
-from page import PAGES, PROGRAMS, ROOT
+from tests.docs.page import PAGES, PROGRAMS, ROOT
 
 FENCE = re.compile(r" *(?P<marks>`{3,}|~{3,}) *(?P<language>[^`\s]*)[^`]*")
 LIST_ITEM = re.compile(r" *([-*+]|\d+[.)]) +")

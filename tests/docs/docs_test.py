@@ -10,8 +10,9 @@ import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import page as docs
-from page import ROOT, Mismatch, Page, harness, matches
+from tests.clients import harness
+from tests.docs import page as docs
+from tests.docs.page import ROOT, Mismatch, Page, matches
 
 PAGES_AT_ONCE = 3  # they mostly wait
 

@@ -6,15 +6,15 @@ import subprocess
 import sys
 import unittest
 
-from page import ROOT, harness
+from tests.clients import harness
+from tests.docs.page import ROOT
 
-sys.path.insert(0, str(ROOT / "tools/reference"))
-import markup  # noqa: E402
-import program  # noqa: E402
-from commands import OWN, commands, spelled  # noqa: E402
-from options import options  # noqa: E402
-from routes import routes  # noqa: E402
-from subcommands import subcommands  # noqa: E402
+import markup
+import program
+from commands import OWN, commands, spelled
+from options import options
+from routes import routes
+from subcommands import subcommands
 
 
 def read(page):

@@ -31,10 +31,9 @@ import tempfile
 import termios
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK_SECONDS = 60
 SHOWN_PORTS = [6379, 6380, *range(7001, 7007), 8500, 8600, *range(9001, 9004), 9379]

@@ -9,18 +9,17 @@ import importlib.util
 import math
 import re
 import subprocess
-import sys
 import unittest
 import urllib.request
 
-from page import PAGES, ROOT, harness
+from tests.clients import harness
+from tests.docs.page import PAGES, ROOT
 
-sys.path.insert(0, str(ROOT / "tools/reference"))
-from commands import commands  # noqa: E402
-from markup import anchor_of  # noqa: E402
-from options import flag_of, options  # noqa: E402
-from program import output as kvorum  # noqa: E402
-from subcommands import arguments_of, connection_flags, subcommands  # noqa: E402
+from commands import commands
+from markup import anchor_of
+from options import flag_of, options
+from program import output as kvorum
+from subcommands import arguments_of, connection_flags, subcommands
 
 try:
     import yaml

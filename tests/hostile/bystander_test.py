@@ -3,7 +3,8 @@
 
 import unittest
 
-from hostile import HELD_SECONDS, harness, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import HELD_SECONDS, unharmed
 
 
 class Bystanders(unittest.TestCase):

@@ -7,7 +7,8 @@ import sys
 import threading
 import unittest
 
-from hostile import HELD_BY_LARGE_VALUES_SECONDS, harness, running, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import HELD_BY_LARGE_VALUES_SECONDS, running, unharmed
 
 MIB = 1 << 20
 FACTOR = 0xC6A4A7935BD1E995  # of the string hash in the standard library

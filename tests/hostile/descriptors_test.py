@@ -8,7 +8,8 @@ import socket
 import sys
 import unittest
 
-from hostile import harness, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import unharmed
 
 FILES = 1024
 PR_CAPBSET_DROP = 24

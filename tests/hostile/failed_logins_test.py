@@ -8,7 +8,8 @@ import threading
 import time
 import unittest
 
-from hostile import harness, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import unharmed
 
 PASSWORD = "secret"
 AT_ONCE = 10  # failures that are answered without delay; then one a second

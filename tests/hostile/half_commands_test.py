@@ -5,7 +5,8 @@ import contextlib
 import sys
 import unittest
 
-from hostile import HELD_BY_LARGE_VALUES_SECONDS, MEMORY_BYTES, harness, running, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import HELD_BY_LARGE_VALUES_SECONDS, MEMORY_BYTES, running, unharmed
 
 MIB = 1 << 20
 CLIENTS = 20

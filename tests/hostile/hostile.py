@@ -17,10 +17,7 @@ import sys
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/clients"), str(ROOT / "tests/cluster")]
-import harness  # noqa: E402
-import threads  # noqa: E402
+from tests.clients import harness, threads
 
 EVERY_SECONDS = 0.002
 ANSWERS = harness.sized(10, 100)  # that each bystander must get during an attack that lasts
@@ -56,7 +53,8 @@ class Bystander:
         self.command = command
         target = [str(server.process.pid), str(server.port), password or ""]
         self.process = subprocess.Popen(
-            [sys.executable, "-B", "-u", __file__, *target, *command],
+            [sys.executable, "-B", "-u", "-m", __name__, *target, *command],
+            cwd=harness.ROOT,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         )

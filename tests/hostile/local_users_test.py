@@ -8,7 +8,7 @@ import sys
 import tempfile
 import unittest
 
-from hostile import harness
+from tests.clients import harness
 
 PASSWORD = "geheim-17"
 

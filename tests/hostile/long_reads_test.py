@@ -6,8 +6,9 @@ import select
 import sys
 import unittest
 
-from hostile import harness, running, threads, unharmed
-from nodes import Cluster
+from tests.clients import harness, threads
+from tests.cluster.nodes import Cluster
+from tests.hostile.hostile import running, unharmed
 
 EACH = 10_000
 ENDLESS = "while true do redis.call('smembers', 'set') end"

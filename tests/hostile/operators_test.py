@@ -5,7 +5,8 @@ import subprocess
 import sys
 import unittest
 
-from hostile import harness, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import unharmed
 
 
 class Operators(unittest.TestCase):

@@ -8,9 +8,9 @@ import sys
 import threading
 import unittest
 
-from hostile import harness  # must be first, because it sets up the path for the others
-from nodes import REMOVED_STATUS, STEADY, Cluster, pairs
-from peer import Peer, Refused
+from tests.clients import harness
+from tests.cluster.nodes import REMOVED_STATUS, STEADY, Cluster, pairs
+from tests.cluster.peer import Peer, Refused
 
 SECRET = "a long and random word"
 HUGE = 2**64 - 1

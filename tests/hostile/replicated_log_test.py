@@ -5,9 +5,9 @@ member replays it. So a small input must not take unlimited memory, nor lock oth
 import contextlib
 import unittest
 
-import hostile
-import harness
-from nodes import STEADY, Cluster
+from tests.clients import harness
+from tests.cluster.nodes import STEADY, Cluster
+from tests.hostile import hostile
 
 MIB = 1 << 20
 VALUE_BYTES = 8 * MIB

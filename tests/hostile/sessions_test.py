@@ -13,7 +13,8 @@ import sys
 import time
 import unittest
 
-from hostile import harness, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import unharmed
 
 SECONDS = harness.sized(4, 15)
 SESSIONS = 8  # at the same time

@@ -6,7 +6,8 @@ import socket
 import sys
 import unittest
 
-from hostile import harness, running, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import running, unharmed
 
 MIB = 1 << 20
 

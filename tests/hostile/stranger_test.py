@@ -9,7 +9,8 @@ import sys
 import time
 import unittest
 
-from hostile import MEMORY_BYTES, harness, running, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import MEMORY_BYTES, running, unharmed
 
 PASSWORD = "secret"
 

@@ -6,7 +6,8 @@ import threading
 import time
 import unittest
 
-from hostile import harness, running, unharmed
+from tests.clients import harness
+from tests.hostile.hostile import running, unharmed
 
 PART = 5000
 

@@ -10,11 +10,10 @@ import shutil
 import subprocess
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "clients"), str(HERE.parent / "cluster")]
-import harness  # noqa: E402
-from nodes import Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
+HERE = pathlib.Path(__file__).resolve().parent
 # The browser competes with the nodes for the CPU, which must not cause elections.
 ARGUMENTS = ["--raft.election-timeout-ms", "1500"]
 

@@ -2,7 +2,7 @@
 
 import sys
 
-import dashboard_test
+from tests.http import dashboard_test
 
 if __name__ == "__main__":
     sys.exit(dashboard_test.main("event_source_test.js"))

@@ -4,7 +4,7 @@ import re
 import socket
 import unittest
 
-from http_test import Web, WithNode, until_closed
+from tests.http.http_test import Web, WithNode, until_closed
 
 HOST = b"Host: localhost\r\n"
 DELETE = b"DELETE /kv/kept HTTP/1.1\r\n" + HOST + b"\r\n"

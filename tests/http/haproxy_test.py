@@ -3,7 +3,15 @@
 sends clients only to nodes that are ready. It closes the connections to a node that hangs or has
 lost the majority. topology/defaults/events_test.py checks that a transfer closes none."""
 
-from monitoring import WAIT_SECONDS, adapt, empty_cluster, eventually, harness, join_three, program
+from tests.clients import harness
+from tests.http.monitoring import (
+    WAIT_SECONDS,
+    adapt,
+    empty_cluster,
+    eventually,
+    join_three,
+    program,
+)
 
 HAPROXY = "/usr/sbin/haproxy"
 

@@ -4,19 +4,13 @@ import base64
 import contextlib
 import http.client
 import json
-import pathlib
 import socket
-import sys
 import tempfile
 import unittest
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "cluster")]
-
-import certificates
-import harness
-import nodes
-from harness import wait_until
+from tests.clients import certificates, harness
+from tests.clients.harness import wait_until
+from tests.cluster import nodes
 
 SECONDS = 60
 PROBES = ("/health", "/ready", "/leader", "/replica")

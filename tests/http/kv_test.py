@@ -5,8 +5,9 @@ import json
 import subprocess
 import unittest
 
-from http_test import SECONDS, Web, WithNode, changes, events, harness, login, wait_until
-from monitoring import empty_cluster, join_three
+from tests.clients import harness
+from tests.http.http_test import SECONDS, Web, WithNode, changes, events, login, wait_until
+from tests.http.monitoring import empty_cluster, join_three
 
 EVENT_SOURCE = {"Accept": "text/event-stream"}
 

@@ -9,7 +9,8 @@ import tempfile
 import time
 import unittest
 
-from http_test import PROBES, SECONDS, Web, WithNode, certificates, harness, login, wait_until
+from tests.clients import harness
+from tests.http.http_test import PROBES, SECONDS, Web, WithNode, certificates, login, wait_until
 
 MIB = 1 << 20
 ADMIN = login("default:word")

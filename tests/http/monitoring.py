@@ -2,13 +2,11 @@
 program that runs next to them."""
 
 import contextlib
-import pathlib
 import subprocess
-import sys
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import Cluster, harness  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
 
 SHIPPED = harness.ROOT / "tools/monitoring"
 WAIT_SECONDS = 90

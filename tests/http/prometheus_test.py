@@ -8,7 +8,16 @@ import subprocess
 import sys
 import urllib.parse
 
-from monitoring import SHIPPED, adapt, empty_cluster, eventually, get, harness, join_three, program
+from tests.clients import harness
+from tests.http.monitoring import (
+    SHIPPED,
+    adapt,
+    empty_cluster,
+    eventually,
+    get,
+    join_three,
+    program,
+)
 
 RULE_TESTS = harness.ROOT / "tests/http/alerts_test.yml"
 

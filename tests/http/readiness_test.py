@@ -4,7 +4,9 @@
 import contextlib
 import unittest
 
-from http_test import SECONDS, Web, harness, nodes
+from tests.clients import harness
+from tests.cluster import nodes
+from tests.http.http_test import SECONDS, Web
 
 EVENTUAL = "/ready?eventual"
 

@@ -3,7 +3,8 @@
 import json
 import unittest
 
-from http_test import WithNode, harness, login
+from tests.clients import harness
+from tests.http.http_test import WithNode, login
 
 
 def instance(**members):

@@ -4,7 +4,8 @@ import json
 import pathlib
 import tempfile
 
-from monitoring import WAIT_SECONDS, eventually, get, harness, program
+from tests.clients import harness
+from tests.http.monitoring import WAIT_SECONDS, eventually, get, program
 
 CONFIGURATION = """
 scrape_configs:

@@ -6,7 +6,7 @@ import http.client
 import json
 import subprocess
 
-import harness
+from tests.clients import harness
 
 UNAVAILABLE = (OSError, http.client.HTTPException)
 

@@ -8,15 +8,13 @@ import pathlib
 import random
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
-from certificates import Authority  # noqa: E402
-from etcd_cluster import Etcd, delete, put  # noqa: E402
+from tests.clients import harness
+from tests.clients.certificates import Authority
+from etcd_cluster import Etcd, delete, put
 
 WAIT_SECONDS = 120
 LEASE_SECONDS = 3600

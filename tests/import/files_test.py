@@ -8,15 +8,13 @@ import random
 import shutil
 import struct
 import subprocess
-import sys
 import time
 import unittest
 
-from redis_import import WAIT_SECONDS, contents, harness, run, source
-
-sys.path += [str(harness.ROOT / "tests/cli"), str(harness.ROOT / "tests/dns")]
-import lookups  # noqa: E402
-from watch_case import WatchCase  # noqa: E402
+from redis_import import WAIT_SECONDS, contents, run, source
+from tests.cli.watch_case import WatchCase
+from tests.clients import harness
+from tests.dns import lookups
 
 ZONE = """; a comment
 $TTL 1h

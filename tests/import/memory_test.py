@@ -3,14 +3,12 @@
 
 import gzip
 import struct
-import sys
 import unittest
 
-from redis_import import harness, run, source
+from redis_import import run, source
 
-sys.path.append(str(harness.ROOT / "tests/cli"))
-from etcd_cluster import Etcd, put  # noqa: E402
-from watch_case import WatchCase  # noqa: E402
+from etcd_cluster import Etcd, put
+from tests.cli.watch_case import WatchCase
 
 MIB = 1 << 20
 STRING, LIST = b"REDIS0009\0\3key", b"REDIS0009\1\3key"

@@ -5,7 +5,8 @@ import contextlib
 import os
 import sys
 
-from redis_import import Importer, differences, harness, run
+from redis_import import Importer, differences, run
+from tests.clients import harness
 
 COMMANDS = [
     "XADD s 1-1 IDMP is-a-field a 1",

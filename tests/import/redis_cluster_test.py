@@ -4,7 +4,8 @@
 import contextlib
 import sys
 
-from redis_import import Importer, call, contents, harness, source
+from redis_import import Importer, call, contents, source
+from tests.clients import harness
 
 SLOTS = [(0, 5000), (5001, 11000), (11001, 16383)]
 

@@ -8,11 +8,9 @@ import signal
 import sys
 import threading
 
-from redis_import import WAIT_SECONDS, Importer, call, differences, harness, run, source
-
-sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
-import nodes  # noqa: E402
-import random_commands as commands  # noqa: E402
+from redis_import import WAIT_SECONDS, Importer, call, differences, run, source
+from tests.clients import harness, random_commands as commands
+from tests.cluster import nodes
 
 
 def with_long_lives(templates):

@@ -4,11 +4,9 @@ uses ordinary commands and shares no code with the importer's verification."""
 import contextlib
 import pathlib
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 WAIT_SECONDS = 180
 

@@ -9,9 +9,8 @@ import sys
 import threading
 import time
 
-from redis_import import WAIT_SECONDS, Importer, call, differences, harness, run, source
-
-import certificates
+from redis_import import WAIT_SECONDS, Importer, call, differences, run, source
+from tests.clients import certificates, harness
 
 PERMISSIONS = "+@read +select +info +psync +replconf +function|list"
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return 1 end)"

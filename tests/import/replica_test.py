@@ -4,7 +4,8 @@
 import os
 import unittest
 
-from redis_import import WAIT_SECONDS, Importer, call, differences, harness, run, source
+from redis_import import WAIT_SECONDS, Importer, call, differences, run, source
+from tests.clients import harness
 
 HASTY = ["--patience", "1s"]
 MISSING = "writes may be missing"

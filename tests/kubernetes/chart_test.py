@@ -6,11 +6,22 @@ import signal
 import sys
 from unittest import mock
 
-from control_plane import ApiError, harness
-from release import Writer
-from restores import archive, offsite, recovery
-from scenario import DOMAIN, check, issue, log, main, node, replace_all_pods, undisturbed
-from scenario import verified_backups, waits_for_its_cluster
+from tests.clients import harness
+from tests.kubernetes.control_plane import ApiError
+from tests.kubernetes.release import Writer
+from tests.kubernetes.restores import archive, offsite, recovery
+from tests.kubernetes.scenario import (
+    DOMAIN,
+    check,
+    issue,
+    log,
+    main,
+    node,
+    replace_all_pods,
+    undisturbed,
+    verified_backups,
+    waits_for_its_cluster,
+)
 
 
 def helm_test(release):

@@ -8,11 +8,12 @@ import subprocess
 import sys
 import tempfile
 
-from control_plane import harness, sandbox
-from kubelet import Kubelet
-from manifests import Manifests
-from release import CHART, VALUES
-from render_test import run, yaml
+from tests.clients import harness
+from tests.kubernetes.control_plane import sandbox
+from tests.kubernetes.kubelet import Kubelet
+from tests.kubernetes.manifests import Manifests
+from tests.kubernetes.release import CHART, VALUES
+from tests.kubernetes.render_test import run, yaml
 
 ARCHIVE = "/var/lib/kvorum-backups/archive"
 # By namespace. They run at the same time.

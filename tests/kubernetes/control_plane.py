@@ -9,14 +9,11 @@ import secrets
 import shutil
 import ssl
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "packaging"))
-import image  # noqa: E402
-import sandbox  # noqa: E402
-from service import harness  # noqa: E402
+from tests.clients import harness
+from tests.packaging import image, sandbox
 
 WAIT_SECONDS = 180
 API_PORT = 6443

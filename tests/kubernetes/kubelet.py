@@ -5,9 +5,10 @@ import threading
 import time
 import traceback
 
-from control_plane import IMAGE, WAIT_SECONDS, harness, sandbox
-from names import Names
-from pod import Pod
+from tests.clients import harness
+from tests.kubernetes.control_plane import IMAGE, WAIT_SECONDS, sandbox
+from tests.kubernetes.names import Names
+from tests.kubernetes.pod import Pod
 
 SYNC_SECONDS = 0.3
 

@@ -3,7 +3,7 @@
 import copy
 import uuid
 
-from control_plane import sandbox
+from tests.kubernetes.control_plane import sandbox
 
 KINDS = "ConfigMap Secret Service PodDisruptionBudget StatefulSet Pod"
 

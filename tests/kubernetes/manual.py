@@ -1,13 +1,10 @@
 """The shell blocks of docs/operations/kubernetes.md, and which of them a test has yet to run."""
 
 import collections
-import sys
 
-from control_plane import harness
-from manual_test import sections
-
-sys.path.insert(0, str(harness.ROOT / "tests/docs"))
-from page import steps  # noqa: E402
+from tests.clients import harness
+from tests.docs.page import steps
+from tests.packaging.manual_test import sections
 
 PAGE = harness.ROOT / "docs/operations/kubernetes.md"
 

@@ -8,7 +8,8 @@ import socket
 import threading
 import time
 
-from control_plane import GATEWAY, harness
+from tests.clients import harness
+from tests.kubernetes.control_plane import GATEWAY
 
 try:
     import dns.flags

@@ -15,7 +15,7 @@ import ssl
 import subprocess
 import time
 
-from control_plane import GATEWAY, IMAGE, WAIT_SECONDS, ApiError, run, sandbox
+from tests.kubernetes.control_plane import GATEWAY, IMAGE, WAIT_SECONDS, ApiError, run, sandbox
 
 CONTAINER_FIELDS = """name image imagePullPolicy securityContext command args workingDir env ports
 resources volumeMounts lifecycle startupProbe livenessProbe readinessProbe terminationMessagePath

@@ -13,8 +13,9 @@ import subprocess
 import threading
 import time
 
-from control_plane import WAIT_SECONDS, harness
-from shell import Shell
+from tests.clients import harness
+from tests.kubernetes.control_plane import WAIT_SECONDS
+from tests.kubernetes.shell import Shell
 
 CHART = harness.ROOT / "tools/packaging/helm"
 # No memory limit applies here, and the pauses are shorter.

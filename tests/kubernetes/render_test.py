@@ -5,8 +5,9 @@ import subprocess
 import tempfile
 import unittest
 
-from control_plane import harness, program
-from release import CHART, helm
+from tests.clients import harness
+from tests.kubernetes.control_plane import program
+from tests.kubernetes.release import CHART, helm
 
 try:
     import yaml

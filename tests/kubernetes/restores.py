@@ -2,9 +2,15 @@
 
 import contextlib
 
-from control_plane import run
-from release import Writer
-from scenario import check, log, replace_all_pods, undisturbed, waits_for_its_cluster
+from tests.kubernetes.control_plane import run
+from tests.kubernetes.release import Writer
+from tests.kubernetes.scenario import (
+    check,
+    log,
+    replace_all_pods,
+    undisturbed,
+    waits_for_its_cluster,
+)
 
 RESTORE = "Restore a backup"  # block 0 lists the backups, and blocks 1 to 4 are the steps
 

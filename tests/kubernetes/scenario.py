@@ -5,10 +5,11 @@ import pathlib
 import sys
 import tempfile
 
-from control_plane import ControlPlane, harness, program, run, sandbox
-from kubelet import Kubelet
-from manual import Manual
-from release import Release
+from tests.clients import harness
+from tests.kubernetes.control_plane import ControlPlane, program, run, sandbox
+from tests.kubernetes.kubelet import Kubelet
+from tests.kubernetes.manual import Manual
+from tests.kubernetes.release import Release
 
 DOMAIN = "k8s.test"
 MACHINES = 5

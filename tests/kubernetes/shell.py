@@ -5,7 +5,8 @@ import os
 import pathlib
 import subprocess
 
-from control_plane import WAIT_SECONDS, harness
+from tests.clients import harness
+from tests.kubernetes.control_plane import WAIT_SECONDS
 
 WRAPPER = pathlib.Path(__file__).resolve().with_name("kubectl.py")
 

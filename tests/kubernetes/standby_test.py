@@ -4,8 +4,16 @@ stands in for the other Kubernetes cluster, and the names of the pods' Services 
 
 import sys
 
-from scenario import DOMAIN, check, issue, log, main, undisturbed, verified_backups
-from scenario import waits_for_its_cluster
+from tests.kubernetes.scenario import (
+    DOMAIN,
+    check,
+    issue,
+    log,
+    main,
+    undisturbed,
+    verified_backups,
+    waits_for_its_cluster,
+)
 
 
 def lose_voters(release):

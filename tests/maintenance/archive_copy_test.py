@@ -13,9 +13,10 @@ import subprocess
 import tempfile
 import unittest
 
-from archive_case import harness, status_of, wait_until
-from archive_test import OneNode
-from node_case import flip
+from tests.clients import harness
+from tests.maintenance.archive_case import status_of, wait_until
+from tests.maintenance.archive_test import OneNode
+from tests.maintenance.node_case import flip
 
 
 def files_in(folder):

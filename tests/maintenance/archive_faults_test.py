@@ -4,14 +4,12 @@ the archiver. $KVORUM_SEED chooses the commands and the faults, but cannot repea
 
 import os
 import random
-import sys
 import time
 import unittest
 
-from archive_case import WAIT_SECONDS, ArchiveCase, call, harness, wait_until
-
-sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
-import nodes  # noqa: E402
+from tests.clients import harness
+from tests.cluster import nodes
+from tests.maintenance.archive_case import WAIT_SECONDS, ArchiveCase, call, wait_until
 
 SEED = int(os.environ.get("KVORUM_SEED", 1))
 KEYS = ["step", "text", "set", "popped", "hash", "list", "brief", "lasting", "counts", "padding"]

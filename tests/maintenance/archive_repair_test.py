@@ -5,9 +5,10 @@ import os
 import shutil
 import unittest
 
-from archive_case import harness, wait_until
-from archive_test import OneNode
-from node_case import flip
+from tests.clients import harness
+from tests.maintenance.archive_case import wait_until
+from tests.maintenance.archive_test import OneNode
+from tests.maintenance.node_case import flip
 
 DAMAGED = "the archive is damaged"
 

@@ -4,17 +4,14 @@
 import contextlib
 import datetime
 import os
-import pathlib
 import random
-import sys
 import time
 import unittest
 
-from archive_case import ArchiveCase, call, harness, wait_until
-from node_case import flip
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
+from tests.maintenance.archive_case import ArchiveCase, call, wait_until
+from tests.maintenance.node_case import flip
 
 SEED = int(os.environ.get("KVORUM_SEED", 28))
 READS = {

@@ -11,8 +11,16 @@ import subprocess
 import unittest
 import urllib.request
 
-from archive_case import WAIT_SECONDS, ArchiveCase, call, harness, last_id, status_of, wait_until
-from node_case import SMALL_LOG, flip
+from tests.clients import harness
+from tests.maintenance.archive_case import (
+    WAIT_SECONDS,
+    ArchiveCase,
+    call,
+    last_id,
+    status_of,
+    wait_until,
+)
+from tests.maintenance.node_case import SMALL_LOG, flip
 
 LIBRARY = "#!lua name=lib\nredis.register_function('answer', function() return 42 end)"
 

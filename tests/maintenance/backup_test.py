@@ -7,7 +7,8 @@ import shutil
 import subprocess
 import unittest
 
-from node_case import WAIT_SECONDS, NodeCase, flip, harness
+from tests.clients import harness
+from tests.maintenance.node_case import WAIT_SECONDS, NodeCase, flip
 
 
 class Backup(NodeCase):

@@ -4,7 +4,8 @@ checked for changes to the files."""
 
 import unittest
 
-from node_case import NodeCase, flip, harness
+from tests.clients import harness
+from tests.maintenance.node_case import NodeCase, flip
 
 SECTOR_BYTES = 512
 

@@ -5,8 +5,9 @@ servers at $KVORUM_REDIS8 and $KVORUM_VALKEY."""
 import os
 import unittest
 
-from node_case import NodeCase, harness
-from rdb_test import LIBRARY, QUESTIONS, all_types
+from tests.clients import harness
+from tests.maintenance.node_case import NodeCase
+from tests.maintenance.rdb_test import LIBRARY, QUESTIONS, all_types
 
 DEADLINE = 4_000_000_000_000
 STRINGS = ["0001760e00e35316cd4a0b9ebf", "00017650005e220723876aed3a"]

@@ -1,13 +1,10 @@
 """What the tests in this folder share."""
 
 import os
-import pathlib
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 WAIT_SECONDS = 60
 SMALL_LOG = ("--storage.wal-segment-bytes", "1048576")

@@ -12,8 +12,9 @@ import subprocess
 import threading
 import unittest
 
-from archive_case import WAIT_SECONDS, harness, wait_until
-from archive_test import OneNode
+from tests.clients import harness
+from tests.maintenance.archive_case import WAIT_SECONDS, wait_until
+from tests.maintenance.archive_test import OneNode
 
 SCRIPTS = harness.ROOT / "tools/packaging/helm/files"
 # With static keys, rclone looks for no credentials elsewhere.

@@ -4,14 +4,12 @@
 import concurrent.futures
 import shutil
 import socket
-import sys
 import threading
 import unittest
 
-from node_case import WAIT_SECONDS, NodeCase, harness
-
-sys.path.insert(0, str(harness.ROOT / "tests/cluster"))
-from nodes import Cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
+from tests.maintenance.node_case import WAIT_SECONDS, NodeCase
 
 LIBRARY = "#!lua name=greetings\nredis.register_function('greet', function() return 7 end)"
 QUESTIONS = [

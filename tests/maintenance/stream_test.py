@@ -10,9 +10,10 @@ import subprocess
 import time
 import unittest
 
-from archive_case import WAIT_SECONDS, call, harness, status_of, wait_until
-from archive_test import OneNode
-from node_case import flip
+from tests.clients import harness
+from tests.maintenance.archive_case import WAIT_SECONDS, call, status_of, wait_until
+from tests.maintenance.archive_test import OneNode
+from tests.maintenance.node_case import flip
 
 
 def frame_offsets(stream):

@@ -6,7 +6,8 @@ import subprocess
 import sys
 import tempfile
 
-from service import WAIT_SECONDS, harness, serving
+from tests.clients import harness
+from tests.packaging.service import WAIT_SECONDS, serving
 
 try:
     import yaml

@@ -8,8 +8,9 @@ However it ends, the kernel discards its files, mounts and processes.
 import re
 import sys
 
-from roots import HOST_SUITE, bootstrap, in_namespaces
-from service import build_package, harness, node, run, settings, write_everything
+from tests.clients import harness
+from tests.packaging.roots import HOST_SUITE, bootstrap, in_namespaces
+from tests.packaging.service import build_package, node, run, settings, write_everything
 
 CONFIGURATION = "etc/kvorum/kvorum.yaml"
 UNIT = "lib/systemd/system/kvorum.service"

@@ -4,8 +4,8 @@ import json
 import re
 import shutil
 
-from sandbox import PROGRAMS, copy_binary, require_known
-from service import harness
+from tests.clients import harness
+from tests.packaging.sandbox import PROGRAMS, copy_binary, require_known
 
 DOCKERFILE = harness.ROOT / "tools/packaging/Dockerfile"
 

@@ -11,10 +11,11 @@ import socket
 import tempfile
 import unittest
 
-import sandbox
-from compose_test import compose_services, sees_three_voters
-from image import DOCKERFILE, Image
-from service import WAIT_SECONDS, harness, serving
+from tests.clients import harness
+from tests.packaging import sandbox
+from tests.packaging.compose_test import compose_services, sees_three_voters
+from tests.packaging.image import DOCKERFILE, Image
+from tests.packaging.service import WAIT_SECONDS, serving
 
 PASSWORD = "the password"
 EXPORTED = {"KVORUM_PASSWORD": PASSWORD, "KVORUM_SECRET": "the secret of the members"}

@@ -6,7 +6,8 @@ import re
 import sys
 import tempfile
 
-from service import BUILD_TREE, harness, node, run, settings, write_everything
+from tests.clients import harness
+from tests.packaging.service import BUILD_TREE, node, run, settings, write_everything
 
 COMPLETE = """source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
 _kvorum "$1" "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}"; echo "${COMPREPLY[@]}"

@@ -11,7 +11,8 @@ import sys
 import tempfile
 import threading
 
-from service import BUILD_TREE, WAIT_SECONDS, harness, run
+from tests.clients import harness
+from tests.packaging.service import BUILD_TREE, WAIT_SECONDS, run
 
 HERE = pathlib.Path(__file__).resolve().parent
 LIBRARY_PAGE = "docs/guides/library.md"

@@ -8,8 +8,8 @@ import contextlib
 import pathlib
 import shutil
 
-import sandbox
-from service import run
+from tests.packaging import sandbox
+from tests.packaging.service import run
 
 MACHINES = pathlib.Path("/run/machines")  # in the test's private /run
 STAND_INS = pathlib.Path(__file__).resolve().with_name("stand_ins")

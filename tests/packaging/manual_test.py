@@ -10,17 +10,15 @@ import functools
 import os
 import pathlib
 import re
-import sys
 import tempfile
 import unittest
 
-import sandbox
-from machines import STAND_INS, Machine
-from service import BUILD_TREE, build_package, harness, run
-from upgrade_test import build_release
-
-sys.path.insert(0, str(harness.ROOT / "tests/docs"))
-from page import Page, Terminal, steps  # noqa: E402
+from tests.clients import harness
+from tests.docs.page import Page, Terminal, steps
+from tests.packaging import sandbox
+from tests.packaging.machines import STAND_INS, Machine
+from tests.packaging.service import BUILD_TREE, build_package, run
+from tests.packaging.upgrade_test import build_release
 
 ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 LAST_RELEASE = "394bd693"

@@ -13,7 +13,8 @@ import shutil
 import sys
 import tempfile
 
-from service import build_package, harness, node, run, write_everything
+from tests.clients import harness
+from tests.packaging.service import build_package, node, run, write_everything
 
 INSTALLED = """bin/kvorum include/kvorum/kvorum.h lib/**/libkvorum.so.1 lib/**/libkvorum.a
 lib/**/pkgconfig/kvorum.pc lib/**/cmake/kvorum/kvorum-config.cmake share/man/man1/kvorum.1*

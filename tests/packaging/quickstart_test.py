@@ -43,7 +43,7 @@ class Quickstart(unittest.TestCase):
         self.policy = self.tree / "system/usr/sbin/policy-rc.d"
         self.policy.parent.mkdir(parents=True)
         self.bin.mkdir()
-        shutil.copytree(TOOLS, self.tree / "tools")
+        shutil.copytree(TOOLS, self.tree / "tools", symlinks=True)
         for name in REAL.split():
             (self.bin / name).symlink_to(shutil.which(name))
         for name, body in FAKES.items():

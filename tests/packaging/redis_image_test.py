@@ -10,9 +10,10 @@ import shutil
 import tempfile
 import unittest
 
-import sandbox
-from image import Image
-from service import WAIT_SECONDS, harness, run, serving
+from tests.clients import harness
+from tests.packaging import sandbox
+from tests.packaging.image import Image
+from tests.packaging.service import WAIT_SECONDS, run, serving
 
 IMAGE = Image("redis")
 PASSWORD = """ a "long" pass'word $HOME \\ * """

@@ -8,7 +8,8 @@ import subprocess
 import sys
 import tempfile
 
-from service import harness, run
+from tests.clients import harness
+from tests.packaging.service import run
 
 HOST_SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
 UNSHARE = "unshare --mount --propagation private --pid --fork --kill-child --mount-proc".split()

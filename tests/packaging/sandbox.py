@@ -10,7 +10,8 @@ import shutil
 import subprocess
 import sys
 
-from service import harness, run
+from tests.clients import harness
+from tests.packaging.service import run
 
 GATEWAY = "10.77.0.1"  # the test's address in the network of the sandboxes
 PROGRAMS = "/usr/local/bin"  # where a sandbox has the tested binary

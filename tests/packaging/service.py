@@ -4,10 +4,8 @@ import contextlib
 import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness
+from tests.clients import harness
 
 BUILD_TREE = pathlib.Path(harness.binary()).absolute().parent
 WAIT_SECONDS = 60

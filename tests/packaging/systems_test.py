@@ -13,8 +13,9 @@ import secrets
 import shutil
 import sys
 
-from roots import bootstrap, in_namespaces
-from service import harness, run
+from tests.clients import harness
+from tests.packaging.roots import bootstrap, in_namespaces
+from tests.packaging.service import run
 
 PROMPT = b"[sudo] password for"
 # A process under chroot may not create user namespaces, which some tests need.

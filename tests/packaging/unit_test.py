@@ -13,8 +13,9 @@ import tempfile
 import unittest
 import urllib.request
 
-import sandbox
-from service import WAIT_SECONDS, harness, run, serving, settings, write_everything
+from tests.clients import harness
+from tests.packaging import sandbox
+from tests.packaging.service import WAIT_SECONDS, run, serving, settings, write_everything
 
 PACKAGED_UNIT = harness.ROOT / "tools/packaging/kvorum.service.in"
 AGENT_UNIT = harness.ROOT / "tools/packaging/kvorum-agent.service.in"

@@ -9,9 +9,10 @@ import contextlib
 import pathlib
 import sys
 
-from debian_test import UNIT, System, dependencies
-from roots import HOST_SUITE, bootstrap, in_namespaces
-from service import build_package, harness, run, write_everything
+from tests.clients import harness
+from tests.packaging.debian_test import UNIT, System, dependencies
+from tests.packaging.roots import HOST_SUITE, bootstrap, in_namespaces
+from tests.packaging.service import build_package, run, write_everything
 
 WRITES = ["HSET h f v", "RPUSH l a b", "SADD s m", "ZADD z 1 m", "SET t v EX 86400"]
 READS = ["GET hello", "HGETALL h", "LRANGE l 0 -1", "SMEMBERS s", "ZSCORE z m", "PEXPIRETIME t"]

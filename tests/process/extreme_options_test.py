@@ -1,14 +1,11 @@
 """A node serves with the smallest and the largest value of each option, or exits with an error that
 names the option."""
 
-import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 
 def kvorum(*arguments):

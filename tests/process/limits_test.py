@@ -5,11 +5,9 @@ import contextlib
 import pathlib
 import re
 import resource
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 harness.cache_arguments.clear()
 LOOPS = 8

@@ -3,15 +3,12 @@
 
 import contextlib
 import os
-import pathlib
 import signal
-import sys
 import termios
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 
 class LogOutput(unittest.TestCase):

@@ -2,15 +2,12 @@
 """A cluster with the real thread priorities, which busy_machine.cc disables in other tests."""
 
 import os
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import STEADY, Cluster, harness  # noqa: E402
-import threads  # noqa: E402
-from transfers import begin_transfer, fill  # noqa: E402
-from workload import Load  # noqa: E402
+from tests.clients import harness, threads
+from tests.cluster.nodes import STEADY, Cluster
+from tests.cluster.transfers import begin_transfer, fill
+from tests.cluster.workload import Load
 
 OPTIONS = [*STEADY, "--storage.wal-segment-bytes", "1MiB", "--raft.max-catch-up-bytes", "1"]
 POLITE = dict.fromkeys(["snapshotter", "backup", "scrub", "redo", "write-back", "engine-cache"], 5)

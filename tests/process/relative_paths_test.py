@@ -3,11 +3,9 @@
 
 import contextlib
 import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 
 class Relative(harness.Server):

@@ -6,13 +6,10 @@ import pathlib
 import resource
 import shutil
 import signal
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import certificates  # noqa: E402
-import harness  # noqa: E402
+from tests.clients import certificates, harness
 
 HARMLESS = (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGPIPE, signal.SIGXFSZ)
 

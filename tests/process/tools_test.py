@@ -8,12 +8,10 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 
 def is_unlocked(path):
@@ -29,7 +27,7 @@ class InACopy(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.tree = self.folder / "tree"
-        shutil.copytree(harness.ROOT / "tools", self.tree / "tools")
+        shutil.copytree(harness.ROOT / "tools", self.tree / "tools", symlinks=True)
         (self.tree / "tests").symlink_to(harness.ROOT / "tests")
         self.environment = {
             "PATH": os.environ["PATH"],

@@ -4,10 +4,9 @@ between two parts of each test."""
 
 import sys
 
-import failover
-import programs
-from libraries_test import NODE_MODULES
-from programs import harness
+from tests.clients import harness
+from tests.programs import failover, programs
+from tests.programs.libraries_test import NODE_MODULES
 
 EXPIRED = 9_000
 QUEUED = 100_000

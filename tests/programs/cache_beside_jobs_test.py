@@ -7,12 +7,9 @@ import functools
 import random
 import sys
 
-import django_redis_test
-import failover
-import libraries_test
-from programs import harness
-
-from eviction import caches
+from tests.clients import harness
+from tests.cluster.eviction import caches
+from tests.programs import django_redis_test, failover, libraries_test
 
 LIMIT = harness.sized(1, 32) << 20
 VOLUME = 10 * LIMIT

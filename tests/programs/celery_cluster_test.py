@@ -7,10 +7,8 @@ import collections
 import sys
 import threading
 
-import celery_test
-import failover
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import celery_test, failover, programs
 
 redis = programs.require("redis", "python3-redis")
 

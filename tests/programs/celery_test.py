@@ -6,8 +6,8 @@ import os
 import sys
 import time
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 celery = programs.require("celery", "python3-celery")
 COUNTDOWN_SECONDS = 1

@@ -3,8 +3,8 @@
 
 import sys
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 django = programs.require("django", "python3-django")
 programs.require("django_redis", "python3-django-redis")

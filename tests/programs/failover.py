@@ -4,13 +4,10 @@ A test is a function that gets the checks, a Servers and a Processes.
 """
 
 import contextlib
-import sys
 
-import programs
-from programs import harness
-
-sys.path.insert(0, str(programs.FOLDER.parent / "cluster"))
-import nodes  # noqa: E402
+from tests.clients import harness
+from tests.cluster import nodes
+from tests.programs import programs
 
 # Requests wait for the next leader even on a slow machine, so no program needs to handle errors.
 PATIENT = ["--server.request-timeout-ms", str(1000 * programs.WAIT_SECONDS)]

@@ -4,8 +4,8 @@
 import socket
 import sys
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 kombu = programs.require("kombu", "python3-kombu")
 

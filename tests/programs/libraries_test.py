@@ -12,9 +12,8 @@ import os
 import pathlib
 import sys
 
-import failover
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import failover, programs
 
 WORKERS = ("one", "other")
 ROUNDS = 10  # of each worker, before the kill and again after it

@@ -5,8 +5,8 @@ import subprocess
 import sys
 import urllib.request
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 
 class Site:

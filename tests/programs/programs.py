@@ -8,13 +8,11 @@ import os
 import pathlib
 import signal
 import subprocess
-import sys
 import tempfile
 
-FOLDER = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(FOLDER.parent / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
+FOLDER = pathlib.Path(__file__).resolve().parent
 WAIT_SECONDS = 30
 
 

@@ -4,8 +4,8 @@
 import sys
 import urllib.request
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 EXPORTER = "prometheus-redis-exporter"
 

@@ -6,8 +6,8 @@ import http.server
 import sys
 import threading
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 requests_cache = programs.require("requests_cache", "python3-requests-cache")
 

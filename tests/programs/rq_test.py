@@ -4,8 +4,8 @@
 import datetime
 import sys
 
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import programs
 
 rq = programs.require("rq", "python3-rq")
 redis = programs.require("redis", "python3-redis")

@@ -6,9 +6,8 @@ The leader is killed while scheduled jobs become due."""
 import json
 import sys
 
-import failover
-import programs
-from programs import harness
+from tests.clients import harness
+from tests.programs import failover, programs
 
 SCHEDULED = 50
 

@@ -4,10 +4,10 @@ folder. The application keeps running, and finishes every job."""
 
 import unittest
 
-import programs
-from libraries_test import NODE_MODULES
-from programs import harness
-from same_folder import Server
+from tests.clients import harness
+from tests.clients.same_folder import Server
+from tests.programs import programs
+from tests.programs.libraries_test import NODE_MODULES
 
 JOBS = harness.sized(1000, 100_000)
 SECONDS = harness.sized(120, 600)

@@ -14,7 +14,8 @@ import sys
 import threading
 import time
 
-from deployments import ask, harness
+from tests.clients import harness
+from tests.topology.deployments import ask
 
 HERE = pathlib.Path(__file__).resolve().parent
 MODULES = os.environ.get("KVORUM_NODE_MODULES", str(harness.ROOT / "build/clients/node_modules"))

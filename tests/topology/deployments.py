@@ -1,11 +1,9 @@
 """Servers that clients discover: kvorum with its Sentinel ports, and redis-server as a Sentinel."""
 
 import contextlib
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from nodes import Cluster, harness, pairs  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster, pairs
 
 MASTER = "mymaster"
 

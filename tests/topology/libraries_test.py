@@ -4,8 +4,9 @@
 import os
 import sys
 
-from applications import LIBRARIES, MODULES, fail_over_kvorum
-from deployments import harness, kvorum_cluster
+from tests.clients import harness
+from tests.topology.applications import LIBRARIES, MODULES, fail_over_kvorum
+from tests.topology.deployments import kvorum_cluster
 
 
 def main():

@@ -7,7 +7,8 @@ import re
 import subprocess
 import unittest
 
-from deployments import MASTER, Cluster, RedisSentinel, ask, harness, kvorum_cluster, pairs
+from tests.clients import harness
+from tests.topology.deployments import MASTER, Cluster, RedisSentinel, ask, kvorum_cluster, pairs
 
 ADDRESS = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER)
 

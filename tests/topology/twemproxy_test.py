@@ -6,7 +6,6 @@ import base64
 import contextlib
 import hashlib
 import http.client
-import pathlib
 import re
 import shlex
 import subprocess
@@ -15,9 +14,9 @@ import threading
 import time
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "http"))
-import monitoring  # noqa: E402
-from monitoring import WAIT_SECONDS, adapt, eventually, harness  # noqa: E402
+from tests.clients import harness
+from tests.http import monitoring
+from tests.http.monitoring import WAIT_SECONDS, adapt, eventually
 
 HAPROXY, TWEMPROXY = "/usr/sbin/haproxy", "/usr/sbin/nutcracker"
 PASSWORD = "of-all-shards"

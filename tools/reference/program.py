@@ -4,13 +4,11 @@ import functools
 import pathlib
 import re
 import subprocess
-import sys
 from typing import Any, NamedTuple
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 # A default is `=10s` or ` [10s]`, depending on CLI11's version. A long term is followed by one
 # space or by a line break.
 HELP_ROW = re.compile(

@@ -11,8 +11,8 @@ import dataclasses
 import itertools
 import math
 
-from checkers.linearizability import FAILED, UNKNOWN, Undecided
-from checkers.worker import Wrong
+from tests.cluster.checkers.linearizability import FAILED, UNKNOWN, Undecided
+from tests.cluster.checkers.worker import Wrong
 
 BUDGET = 1_000_000  # configurations
 

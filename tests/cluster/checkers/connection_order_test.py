@@ -2,16 +2,13 @@
 """Tests the checker of pipelines, with written histories and with simulated servers."""
 
 import itertools
-import pathlib
 import random
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.connection_order import Request, check, execute  # noqa: E402
-from checkers.linearizability import FAILED, UNKNOWN, Undecided  # noqa: E402
-from checkers.pipelines import CONNECTIONS, EVERYTHING, Plays  # noqa: E402
-from checkers.worker import Wrong  # noqa: E402
+from tests.cluster.checkers.connection_order import Request, check, execute
+from tests.cluster.checkers.linearizability import FAILED, UNKNOWN, Undecided
+from tests.cluster.checkers.pipelines import CONNECTIONS, EVERYTHING, Plays
+from tests.cluster.checkers.worker import Wrong
 
 EPISODES = 300
 

@@ -5,7 +5,7 @@ exactly what is known."""
 import itertools
 from typing import Callable, NamedTuple
 
-from checkers.worker import Lost, ReplyError, Worker, Workers, Wrong, ask
+from tests.cluster.checkers.worker import Lost, ReplyError, Worker, Workers, Wrong, ask
 
 CLIENTS = 3
 # Elements of a client: a few, and so many that the collection consists of rows.

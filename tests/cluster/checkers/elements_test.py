@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Tests the checker of sets, sorted sets and hashes."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.elements import Records, judge, judge_order
-from checkers.worker import Wrong
+from tests.cluster.checkers.elements import Records, judge, judge_order
+from tests.cluster.checkers.worker import Wrong
 
 
 class ElementsTest(unittest.TestCase):

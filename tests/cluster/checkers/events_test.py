@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
 """Tests the checker of watchers: it must accept what is correct and refuse every kind of error."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.events import (
+from tests.cluster.checkers.events import (
     Event,
     History,
     Stream,

@@ -2,12 +2,10 @@
 """Tests the checker of the crash tests: it must accept every cut and refuse every kind of
 damage."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.history import KINDS, Violation, Writer, settle_all
+from tests.cluster.checkers.history import KINDS, Violation, Writer, settle_all
 
 SENT = 60
 ACKNOWLEDGED = 40

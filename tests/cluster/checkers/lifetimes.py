@@ -6,7 +6,7 @@ import itertools
 import time
 from dataclasses import dataclass
 
-from checkers.worker import ReplyError, Worker, Workers, Wrong
+from tests.cluster.checkers.worker import ReplyError, Worker, Workers, Wrong
 
 DAY_SECONDS = 86_400
 # Short lives show that keys expire. Long ones show that a clock that is ahead expires nothing.

@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Tests the checker of keys with a time to live."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.lifetimes import EARLY_SECONDS, LATE_SECONDS, Key
-from checkers.worker import Wrong
+from tests.cluster.checkers.lifetimes import EARLY_SECONDS, LATE_SECONDS, Key
+from tests.cluster.checkers.worker import Wrong
 
 
 class LifetimesTest(unittest.TestCase):

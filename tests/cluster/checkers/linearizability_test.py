@@ -3,13 +3,11 @@
 of each kind of error, and against an exhaustive search."""
 
 import itertools
-import pathlib
 import random
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.linearizability import (
+from tests.cluster.checkers.linearizability import (
     FAILED,
     NOT_INTEGER,
     UNKNOWN,

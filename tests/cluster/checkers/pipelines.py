@@ -6,10 +6,18 @@ keys after the load has ended."""
 import collections
 import itertools
 
-from checkers.connection_order import Request, check
-from checkers.linearizability import FAILED, UNKNOWN
-from checkers.worker import NOTHING_WRITTEN, Connection, Lost, Worker, Workers, Wrong, ask
-from harness import ReplyError, encode, wait_until
+from tests.clients.harness import ReplyError, encode, wait_until
+from tests.cluster.checkers.connection_order import Request, check
+from tests.cluster.checkers.linearizability import FAILED, UNKNOWN
+from tests.cluster.checkers.worker import (
+    NOTHING_WRITTEN,
+    Connection,
+    Lost,
+    Worker,
+    Workers,
+    Wrong,
+    ask,
+)
 
 DATABASE = 6
 CONNECTIONS = 3

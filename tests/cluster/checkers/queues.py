@@ -5,8 +5,8 @@ import collections
 import itertools
 from typing import Callable, NamedTuple
 
-from checkers.waiters import Waiter, Waiters
-from checkers.worker import ReplyError, Worker, Wrong, ask
+from tests.cluster.checkers.waiters import Waiter, Waiters
+from tests.cluster.checkers.worker import ReplyError, Worker, Wrong, ask
 
 PRODUCERS = 2
 CONSUMERS = 3  # of each queue: one on each node of three

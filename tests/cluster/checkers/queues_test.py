@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Tests the checker of queues."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.queues import Records, judge
-from checkers.worker import Wrong
+from tests.cluster.checkers.queues import Records, judge
+from tests.cluster.checkers.worker import Wrong
 
 CLIENT, OTHER = 1, 2
 

@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Tests the checker of eventual reads."""
 
-import pathlib
 import random
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.sequential import Reader, Versions, WentBack
+from tests.cluster.checkers.sequential import Reader, Versions, WentBack
 
 
 def written(count, keys=3, lost=()):

@@ -7,8 +7,8 @@ import itertools
 import time
 from typing import NamedTuple
 
-from checkers.waiters import Waiter, Waiters
-from checkers.worker import Lost, ReplyError, Worker, Wrong, ask
+from tests.cluster.checkers.waiters import Waiter, Waiters
+from tests.cluster.checkers.worker import Lost, ReplyError, Worker, Wrong, ask
 
 DATABASE = 2
 PRODUCERS = 1

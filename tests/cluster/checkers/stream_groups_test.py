@@ -1,13 +1,19 @@
 #!/usr/bin/env python3
 """Tests the checker of streams with consumer groups."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.stream_groups import CLAIMED, NEW, OWN, Delivery, Records, judge, judge_stream
-from checkers.worker import Wrong
+from tests.cluster.checkers.stream_groups import (
+    CLAIMED,
+    NEW,
+    OWN,
+    Delivery,
+    Records,
+    judge,
+    judge_stream,
+)
+from tests.cluster.checkers.worker import Wrong
 
 
 def delivery(entry, number=1, how=NEW, reader="a", sent=10.0):

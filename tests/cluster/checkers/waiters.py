@@ -6,7 +6,7 @@ import socket
 import threading
 import time
 
-from checkers.worker import TIMEOUT_SECONDS, Lost, ReplyError, Worker, Workers, Wrong
+from tests.cluster.checkers.worker import TIMEOUT_SECONDS, Lost, ReplyError, Worker, Workers, Wrong
 
 WAITS_SECONDS = (0, 0, 0.05, 1)  # 0: for any length of time
 EARLY_SECONDS = 0.01  # the server counts milliseconds

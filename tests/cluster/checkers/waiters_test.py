@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Tests that clients which are forgotten, or stop to wait too early, are noticed."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from checkers.waiters import Waiter, Waiters
-from checkers.worker import ReplyError, Wrong
+from tests.cluster.checkers.waiters import Waiter, Waiters
+from tests.cluster.checkers.worker import ReplyError, Wrong
 
 
 class Answers:

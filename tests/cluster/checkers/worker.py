@@ -2,14 +2,11 @@
 node, at the latest when its node fails."""
 
 import collections
-import pathlib
 import random
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients"))
-from harness import Client, ReplyError, wait_until  # noqa: E402
+from tests.clients.harness import Client, ReplyError, wait_until
 
 TIMEOUT_SECONDS = 8.0  # longer than a node lets a request wait
 PAUSE_SECONDS = 0.005  # before retrying

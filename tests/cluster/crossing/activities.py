@@ -7,15 +7,27 @@ import re
 import shutil
 import time
 
-from activity import APPLIER, BASE, CHECKPOINT, COPY, ENGINE, EVERYTHING, FEED, SENDER, STORE
-from activity import UNSAVED, Activity
-from checks import check_copy, keys_in, run_tool
-from evicting import Evict
-from machine import Machine, Point
-from nodes import harness, with_faults
-from prepared import configure, data_of, equip, new_values
-from scene import Disturbed, failed
-from state_watch import StateWatch
+from tests.clients import harness
+from tests.cluster.crossing.activity import (
+    APPLIER,
+    BASE,
+    CHECKPOINT,
+    COPY,
+    ENGINE,
+    EVERYTHING,
+    FEED,
+    SENDER,
+    STORE,
+    UNSAVED,
+    Activity,
+)
+from tests.cluster.crossing.checks import check_copy, keys_in, run_tool
+from tests.cluster.crossing.evicting import Evict
+from tests.cluster.crossing.machine import Machine, Point
+from tests.cluster.crossing.prepared import configure, data_of, equip, new_values
+from tests.cluster.crossing.scene import Disturbed, failed
+from tests.cluster.crossing.state_watch import StateWatch
+from tests.cluster.nodes import with_faults
 
 KEYS_FILE = "*/data/store/keys.wt"
 IN_A_WRITING_SCRIPT = Point("tanh", thread="!(long-reads|client-*)")

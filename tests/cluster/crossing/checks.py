@@ -3,9 +3,10 @@
 import re
 import subprocess
 
-from nodes import WAIT_SECONDS, harness
-from prepared import data_of
-from scene import failed
+from tests.clients import harness
+from tests.cluster.crossing.prepared import data_of
+from tests.cluster.crossing.scene import failed
+from tests.cluster.nodes import WAIT_SECONDS
 
 KEY = r"k[0-9a-f]{12}:[a-z0-9]+"
 

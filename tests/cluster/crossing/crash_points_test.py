@@ -5,16 +5,13 @@ or a power cut. The node must then start, and have everything that it stored or 
 import argparse
 import fnmatch
 import itertools
-import pathlib
 import random
 import sys
 import threading
 import traceback
 
-CLUSTER = pathlib.Path(__file__).resolve().parents[1]
-sys.path[1:1] = [str(CLUSTER), str(CLUSTER / "releases")]
-from machine import Point, place_for_disks, speed_up_starts  # noqa: E402
-from procedures import PROCEDURES  # noqa: E402
+from tests.cluster.crossing.machine import Point, place_for_disks, speed_up_starts
+from tests.cluster.crossing.procedures import PROCEDURES
 
 # Only a sync changes what a power cut leaves.
 CALLS = {"kill": "@(create|write|truncate|allocate|rename|remove|sync)", "power-cut": "sync"}

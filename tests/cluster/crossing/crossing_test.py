@@ -7,21 +7,19 @@ import concurrent.futures
 import fnmatch
 import multiprocessing
 import os
-import pathlib
 import random
 import sys
 import tempfile
 import time
 import traceback
 
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-from activities import ACTIVITIES, CatchUp  # noqa: E402
-from activity import APPLIER  # noqa: E402
-from checks import check_cluster, check_files  # noqa: E402
-from events import EVENTS, FAULTS, checkpoint_between  # noqa: E402
-from machine import place_for_disks, speed_up_starts  # noqa: E402
-from nodes import harness  # noqa: E402
-from scene import Disturbed, Scene  # noqa: E402
+from tests.clients import harness
+from tests.cluster.crossing.activities import ACTIVITIES, CatchUp
+from tests.cluster.crossing.activity import APPLIER
+from tests.cluster.crossing.checks import check_cluster, check_files
+from tests.cluster.crossing.events import EVENTS, FAULTS, checkpoint_between
+from tests.cluster.crossing.machine import place_for_disks, speed_up_starts
+from tests.cluster.crossing.scene import Disturbed, Scene
 
 ATTEMPTS = 6  # to reach the hold point; a case whose check has failed is never repeated
 TABLE = {

@@ -5,11 +5,11 @@ import dataclasses
 import socket
 import typing
 
-from activities import ACTIVITIES
-from activity import APPLIER, CHECKPOINT, CLIENTS, STORE, UNSAVED, Activity
-from ledger import Write
-from machine import Point
-from prepared import data_of, new_values
+from tests.cluster.crossing.activities import ACTIVITIES
+from tests.cluster.crossing.activity import APPLIER, CHECKPOINT, CLIENTS, STORE, UNSAVED, Activity
+from tests.cluster.crossing.ledger import Write
+from tests.cluster.crossing.machine import Point
+from tests.cluster.crossing.prepared import data_of, new_values
 
 # For a released activity to run into the fault, or a second one into the first.
 MEETING_SECONDS = 1

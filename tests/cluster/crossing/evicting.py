@@ -2,10 +2,10 @@
 
 import itertools
 
-from activity import APPLIER, Activity
-from eviction import caches
-from machine import Point
-from scene import failed
+from tests.cluster.crossing.activity import APPLIER, Activity
+from tests.cluster.crossing.machine import Point
+from tests.cluster.crossing.scene import failed
+from tests.cluster.eviction import caches
 
 LIMIT = 64 << 10
 POLICIES = ["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-ttl"]

@@ -7,10 +7,10 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-from ledger import Ledger, Write  # noqa: E402
-from machine import Machine, Point  # noqa: E402
-from nodes import WAIT_SECONDS, harness, with_faults  # noqa: E402
+from tests.clients import harness
+from tests.cluster.crossing.ledger import Ledger, Write
+from tests.cluster.crossing.machine import Machine, Point
+from tests.cluster.nodes import WAIT_SECONDS, with_faults
 
 PRELUDE = """
 import os, threading

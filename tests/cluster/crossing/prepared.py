@@ -8,8 +8,9 @@ import shutil
 import subprocess
 import tarfile
 
-from machine import Machine
-from nodes import Cluster, harness
+from tests.clients import harness
+from tests.cluster.crossing.machine import Machine
+from tests.cluster.nodes import Cluster
 
 RELEASE = pathlib.Path(__file__).resolve().parents[1] / "releases/86fee3a.tar.xz"
 VALUE_BYTES = 16_000

@@ -3,11 +3,12 @@
 import shutil
 import subprocess
 
-from content import OPTIONS, content
-from machine import Machine
-from nodes import WAIT_SECONDS, harness, with_faults
-from releases_test import RELEASES, difference, unpack
-from upgrade_test import LEVEL, wait_level
+from tests.clients import harness
+from tests.cluster.crossing.machine import Machine
+from tests.cluster.nodes import WAIT_SECONDS, with_faults
+from tests.cluster.releases.content import OPTIONS, content
+from tests.cluster.releases.releases_test import RELEASES, difference, unpack
+from tests.cluster.upgrade_test import LEVEL, wait_level
 
 OWN_DATABASE = 16  # no release has it, so our writes do not change what a release stored
 ARGUMENTS = [*OPTIONS, "--databases", "17", "--storage.min-free-bytes", "1MiB"]

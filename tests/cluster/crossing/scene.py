@@ -11,9 +11,10 @@ import tempfile
 import threading
 import time
 
-from ledger import REFUSALS, Ledger
-from nodes import WAIT_SECONDS, harness
-from prepared import HOLD_LEVEL, data_of, equip, new_values, prepared
+from tests.clients import harness
+from tests.cluster.crossing.ledger import REFUSALS, Ledger
+from tests.cluster.crossing.prepared import HOLD_LEVEL, data_of, equip, new_values, prepared
+from tests.cluster.nodes import WAIT_SECONDS
 
 PAUSE_SECONDS = 0.05
 LOST = harness.ReplyError("UNCERTAIN the test has ended the node")

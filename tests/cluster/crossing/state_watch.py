@@ -3,10 +3,10 @@
 import threading
 import time
 
-from activity import APPLIER, Activity
-from checks import check_copy
-from nodes import harness
-from scene import WAIT_SECONDS
+from tests.clients import harness
+from tests.cluster.crossing.activity import APPLIER, Activity
+from tests.cluster.crossing.checks import check_copy
+from tests.cluster.crossing.scene import WAIT_SECONDS
 
 
 class Reader:

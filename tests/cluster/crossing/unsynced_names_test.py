@@ -6,10 +6,10 @@ import shutil
 import sys
 import unittest
 
-from crash_points_test import play
-from machine import Point
-from nodes import harness
-from procedures import Archive, FirstStart, Restore
+from tests.clients import harness
+from tests.cluster.crossing.crash_points_test import play
+from tests.cluster.crossing.machine import Point
+from tests.cluster.crossing.procedures import Archive, FirstStart, Restore
 
 
 class UnsyncedNames(unittest.TestCase):

@@ -1,12 +1,9 @@
 """What the tests of eviction share: filling a cache, and reading how full it is."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-import nodes  # noqa: E402
-from nodes import harness  # noqa: E402
+from tests.clients import harness
+from tests.cluster import nodes
 
 KIB = 1 << 10
 MIB = 1 << 20

@@ -3,9 +3,10 @@
 
 import unittest
 
-import caches
-from caches import harness, names, write
-from same_folder import Server
+from tests.clients import harness
+from tests.clients.same_folder import Server
+from tests.cluster.eviction import caches
+from tests.cluster.eviction.caches import names, write
 
 KEPT = "old and deleted values stay readable"
 NOT_KEPT = "no history of changes is kept"

@@ -3,8 +3,10 @@
 
 import unittest
 
-import caches
-from caches import KIB, harness, names, nodes, pools, succeed, trickle, write
+from tests.clients import harness
+from tests.cluster import nodes
+from tests.cluster.eviction import caches
+from tests.cluster.eviction.caches import KIB, names, pools, succeed, trickle, write
 
 
 def launched_with(node, *options):

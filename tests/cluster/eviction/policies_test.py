@@ -6,8 +6,19 @@ import re
 import subprocess
 import unittest
 
-import caches
-from caches import KIB, MIB, VALUE, harness, names, pools, settle, succeed, trickle, write
+from tests.clients import harness
+from tests.cluster.eviction import caches
+from tests.cluster.eviction.caches import (
+    KIB,
+    MIB,
+    VALUE,
+    names,
+    pools,
+    settle,
+    succeed,
+    trickle,
+    write,
+)
 
 HOUR = ("EX", 3600)
 # The groups of old keys that each order keeps.

@@ -1,13 +1,10 @@
 """Nodes with default sizes under `ulimit -d`, and a cluster whose members have different caps."""
 
 import contextlib
-import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import nodes  # noqa: E402
-from nodes import harness  # noqa: E402
+from tests.clients import harness
+from tests.cluster import nodes
 
 harness.cache_arguments.clear()
 MIB = 1 << 20

@@ -3,7 +3,7 @@ the key of the value, D another key, and M an element. Words in braces are fille
 
 import collections
 
-from capped import LONGEST, MIB
+from tests.cluster.largest.capped import LONGEST, MIB
 
 ALL = 10_000_000
 # More than a reply under the small cap may have, and less than a request.

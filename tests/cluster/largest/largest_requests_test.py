@@ -7,8 +7,9 @@ import pathlib
 import unittest
 import unittest.mock
 
-import capped
-from capped import LONGEST, MIB, harness
+from tests.clients import harness
+from tests.cluster.largest import capped
+from tests.cluster.largest.capped import LONGEST, MIB
 
 LIMIT = "server.max_pending_bytes"
 CAPS = harness.sized([capped.SMALL], [capped.SMALL, capped.MEDIUM])

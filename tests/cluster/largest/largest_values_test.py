@@ -10,11 +10,9 @@ import random
 import re
 import unittest
 
-import capped
-import cases
-from capped import harness
-
-import any_command  # capped.py adds its folder to the path
+from tests.clients import harness
+from tests.cluster import any_command
+from tests.cluster.largest import capped, cases
 
 ALL_CASES = os.environ.get("KVORUM_ALL_CASES") == "1"
 SEED = int(os.environ.get("KVORUM_SEED", "1"))

@@ -17,9 +17,7 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients"))
-import harness  # noqa: E402
-import threads  # noqa: E402
+from tests.clients import harness, threads
 
 STEP_SECONDS = 0.02  # a heartbeat's round trip passes about eight threads, each within one step
 SHARE_SECONDS = 0.005  # of CPU time, for each thread in each step
@@ -45,8 +43,10 @@ class PacedClock:
     def following(self, processes):
         """The clock waits for these processes. Outside of this block it runs at the real speed."""
         pids = [str(process.pid) for process in processes]
-        command = [sys.executable, "-B", __file__, self.control, *pids]
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as pacer:
+        command = [sys.executable, "-B", "-m", __name__, self.control.resolve(), *pids]
+        with subprocess.Popen(
+            command, cwd=harness.ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        ) as pacer:
             assert pacer.stdout.readline(), "the pacer has not started"
             yield
         assert pacer.returncode == 0, "the pacer has failed"

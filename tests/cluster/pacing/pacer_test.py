@@ -2,14 +2,12 @@
 """`Cluster.undisturbed` tells a leader that is silent from a leader that gets no processor."""
 
 import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from nodes import Cluster, harness  # noqa: E402
-import threads  # noqa: E402
+from tests.clients import harness, threads
+from tests.cluster.nodes import Cluster
 
 SPIN = "import time\nend = time.monotonic() + 2\nwhile time.monotonic() < end: pass"
 

@@ -1,18 +1,15 @@
 #!/usr/bin/python3
 """Version 1.0 knows no agents. They write nothing while a rollback to it is possible."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-sys.path.insert(2, str(pathlib.Path(__file__).resolve().parents[2] / "consul"))
-from agent_process import AgentProcess  # noqa: E402
-from agents import NODE_NAME, Agent, harness  # noqa: E402
-from content import OPTIONS  # noqa: E402
-from registrations import PASSING, eventually, register  # noqa: E402
-from releases_test import raise_level, unpack  # noqa: E402
-from upgrade_test import HOLD  # noqa: E402
+from tests.clients import harness
+from tests.cluster.releases.content import OPTIONS
+from tests.cluster.releases.releases_test import raise_level, unpack
+from tests.cluster.upgrade_test import HOLD
+from tests.consul.agent_process import AgentProcess
+from tests.consul.agents import NODE_NAME, Agent
+from tests.consul.registrations import PASSING, eventually, register
 
 ADVICE = "finish the upgrade"
 

@@ -2,16 +2,14 @@
 """Version 1.0 accepted Redis' policies and evicted nothing. Its data lose no key by the upgrade,
 until the operator turns eviction on."""
 
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-from content import OPTIONS, content  # noqa: E402
-from eviction import caches  # noqa: E402
-from eviction.caches import harness, names, pools, write  # noqa: E402
-from releases_test import difference, raise_level, unpack  # noqa: E402
-from upgrade_test import HOLD, LEVEL, refusal, wait_level  # noqa: E402
+from tests.clients import harness
+from tests.cluster.eviction import caches
+from tests.cluster.eviction.caches import names, pools, write
+from tests.cluster.releases.content import OPTIONS, content
+from tests.cluster.releases.releases_test import difference, raise_level, unpack
+from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, wait_level
 
 VERSION_1_0 = "a5265e36"
 POLICY = ["--maxmemory-policy", "allkeys-lru", "--maxmemory", "16kb"]

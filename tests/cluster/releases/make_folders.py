@@ -22,13 +22,12 @@ import sys
 import tarfile
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "clients")]
-import harness  # noqa: E402
-import writes  # noqa: E402
-from content import OPTIONS, content  # noqa: E402
-from space_test import capped_cluster  # noqa: E402
+from tests.clients import harness
+from tests.cluster.releases import writes
+from tests.cluster.releases.content import OPTIONS, content
+from tests.cluster.space_test import capped_cluster
 
+HERE = pathlib.Path(__file__).resolve().parent
 NOT_LOGGED = {"migrate"}  # it logs a DEL
 
 

@@ -13,10 +13,8 @@ import subprocess
 import sys
 import tempfile
 
-import differences
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
+from tests.cluster.releases import differences
 
 LIBRARY = re.compile(r"^tests/lib(\w+)\.so:", re.MULTILINE)
 
@@ -67,6 +65,7 @@ def main():
     parser.add_argument("--folder", help="keeps the commit's tree and CTest's logs in this folder")
     arguments = parser.parse_args()
     os.environ.setdefault("KVORUM_NODE_MODULES", str(harness.ROOT / "build/clients/node_modules"))
+    os.environ.pop("PYTHONPATH", None)  # the commit's tests import only their own helpers
     os.environ["CI"] = "true"  # a missing program fails its test
     for size in ("KVORUM_FULL_SIZE", "KVORUM_KILLS"):  # this tree's own tests run at full size
         os.environ.pop(size, None)

@@ -10,14 +10,13 @@ import sys
 import tarfile
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "clients")]
-import harness  # noqa: E402
-import writes  # noqa: E402
-from content import OPTIONS, content  # noqa: E402
-from nodes import Cluster  # noqa: E402
-from upgrade_test import HOLD, LEVEL, refusal, status_of, wait_level  # noqa: E402
+from tests.clients import harness
+from tests.cluster.nodes import Cluster
+from tests.cluster.releases import writes
+from tests.cluster.releases.content import OPTIONS, content
+from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, status_of, wait_level
 
+HERE = pathlib.Path(__file__).resolve().parent
 RELEASES = ["b9e1e32", "86fee3a", "394bd693", "a5265e36"]
 
 

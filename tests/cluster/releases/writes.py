@@ -3,7 +3,7 @@ for its keys, so that it can run before a checkpoint and again after it."""
 
 import time
 
-from content import SCRIPT
+from tests.cluster.releases.content import SCRIPT
 
 MS = 4_102_444_800_000  # the year 2100
 SECONDS = MS // 1000

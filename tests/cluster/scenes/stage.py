@@ -4,7 +4,8 @@ import collections
 import contextlib
 import socket
 
-from nodes import WAIT_SECONDS, harness
+from tests.clients import harness
+from tests.cluster.nodes import WAIT_SECONDS
 
 from . import steps
 

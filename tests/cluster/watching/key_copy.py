@@ -2,8 +2,8 @@
 
 import collections
 
-from watching.connection import ReplyError
-from watching.values import TYPES, String
+from tests.cluster.watching.connection import ReplyError
+from tests.cluster.watching.values import TYPES, String
 
 GONE = ("del", "expired", "rename_from", "move_from")
 UNCHANGED = ("expire", "persist")

@@ -2,7 +2,7 @@
 reply to the command that reads it, and then changes with each event. docs/reference/events.md
 lists the events."""
 
-from watching.words import split_word, split_words
+from tests.cluster.watching.words import split_word, split_words
 
 
 def pairs(flat):

@@ -4,8 +4,8 @@
 import concurrent.futures
 import signal
 
-import network
-from datacenter import (
+from tests.consul.machines import network
+from tests.consul.machines.datacenter import (
     NODE_TTL_SECONDS,
     REDIS_PORT,
     Api,

@@ -10,11 +10,10 @@ import unittest
 
 import dns.message
 import dns.query
-from network import Network, harness
-
-import agents
-import registrations
-from nodes import pairs
+from tests.clients import harness
+from tests.cluster.nodes import pairs
+from tests.consul import agents, registrations
+from tests.consul.machines.network import Network
 
 REDIS_PORT = 6379
 CONSUL_PORT = 8500

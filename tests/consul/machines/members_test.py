@@ -3,8 +3,8 @@
 
 import json
 
-import network
-from datacenter import (
+from tests.consul.machines import network
+from tests.consul.machines.datacenter import (
     NODE_TTL_SECONDS,
     PATIENT,
     SERVERS,

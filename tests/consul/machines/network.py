@@ -18,8 +18,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from agents import harness  # noqa: E402
+from tests.clients import harness
 
 DOMAIN = "lan.test"
 CLONE_NEWNET = 0x40000000

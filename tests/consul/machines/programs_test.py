@@ -10,9 +10,9 @@ import random
 import socket
 import sys
 
-import network
-from datacenter import NODE_TTL_SECONDS, Api, Case, eventually, resolve, stays
-from network import harness
+from tests.clients import harness
+from tests.consul.machines import network
+from tests.consul.machines.datacenter import NODE_TTL_SECONDS, Api, Case, eventually, resolve, stays
 
 SLOW_SECONDS = 180
 

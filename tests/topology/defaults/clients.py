@@ -19,8 +19,7 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients"))
-import harness  # noqa: E402
+from tests.clients import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
 MODULES = os.environ.get("KVORUM_NODE_MODULES", str(harness.ROOT / "build/clients/node_modules"))

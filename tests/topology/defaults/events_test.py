@@ -10,19 +10,17 @@ go-redis.
 
 import collections
 import contextlib
-import pathlib
 import sys
 import tempfile
 import threading
 import time
 
-from clients import STEP, Program, harness, libraries
+from tests.clients import harness
+from tests.topology.defaults.clients import STEP, Program, libraries
 
-TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(TESTS / folder) for folder in ("cluster", "http", "topology")]
-import monitoring  # noqa: E402
-from deployments import wait_for_sentinels  # noqa: E402
-from nodes import STATUS_SECONDS, Cluster  # noqa: E402
+from tests.cluster.nodes import STATUS_SECONDS, Cluster
+from tests.http import monitoring
+from tests.topology.deployments import wait_for_sentinels
 
 HAPROXY = "/usr/sbin/haproxy"
 # A node stays ready for two election timeouts, so a busy machine does not make HAProxy drop it.

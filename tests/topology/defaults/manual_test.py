@@ -5,7 +5,8 @@ default. tests/docs runs them with Debian's redis-py."""
 import subprocess
 import sys
 
-from clients import harness, python_with_redis_py7
+from tests.clients import harness
+from tests.topology.defaults.clients import python_with_redis_py7
 
 if __name__ == "__main__":
     script = harness.ROOT / "tests/docs/docs_test.py"
