@@ -8,8 +8,8 @@ import tempfile
 import threading
 import unittest
 
-from tests.checks.targets import ALLOWED, Registry, Target, grpc_server, mute_port, redirect, wait
-from tests.clients import certificates
+from tests.checks.targets import ALLOWED, Registry, Target, grpc_server, mute_port, redirect
+from tests.clients import certificates, harness
 from tests.consul import agents
 
 SERVING, NOT_SERVING = 1, 2
@@ -41,7 +41,7 @@ class ConsulChecks(unittest.TestCase):
             found = self.agent.get(f"/v1/health/checks/{name}").json
             return found and found[0]["Output"] and found[0]
 
-        found = wait(checked, f"{check} has run")
+        found = harness.wait_until(checked, f"{check} has run", pause=0.02)
         self.agent.put(f"/v1/agent/service/deregister/{name}")
         self.type = found["Type"]
         return f"{found['Status']} {found['Output']}"
@@ -191,7 +191,9 @@ class ConsulChecks(unittest.TestCase):
         self.assertEqual(self.agent.put("/v1/agent/check/register", check).status, 200)
         for name in ("alive", "second"):
             self.assertEqual(self.agent.put(f"/v1/agent/check/pass/{name}").status, 200)
-        wait(lambda: self.agent.get("/v1/health/service/file?passing").json, "it passes")
+        harness.wait_until(
+            lambda: self.agent.get("/v1/health/service/file?passing").json, "it passes", pause=0.02
+        )
 
     def test_a_member_runs_no_script(self):
         for field in ("args", "ScriptArgs"):

@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from tests.checks.targets import ALLOWED, FENCE, Registry, Target, mute_port, wait
+from tests.checks.targets import ALLOWED, FENCE, Registry, Target, mute_port
 from tests.clients import harness
 from tests.cluster.nodes import STEADY, Cluster
 
@@ -50,7 +50,7 @@ class Faults(unittest.TestCase):
             return 500
 
         self.target.reply = reply
-        wait(arrived.is_set, "a probe arrives")
+        harness.wait_until(arrived.is_set, "a probe arrives", pause=0.02)
         yield
         released.set()
 
@@ -69,7 +69,11 @@ class Faults(unittest.TestCase):
             fence = self.client.call("GET", FENCE)
             cluster.wait_leader().kill()
             self.connect(cluster.wait_leader())
-            wait(lambda: self.client.call("GET", FENCE) != fence, "the successor takes the fence")
+            harness.wait_until(
+                lambda: self.client.call("GET", FENCE) != fence,
+                "the successor takes the fence",
+                pause=0.02,
+            )
         self.target.reply = 500
         self.registry.wait_state("web/a", "critical")
 
@@ -110,7 +114,11 @@ class Faults(unittest.TestCase):
         limit = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
         with self.nothing_is_marked():
             resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limit[1]))
-            wait(lambda: "keep their state: Too many open files" in node.log(), "the node warns")
+            harness.wait_until(
+                lambda: "keep their state: Too many open files" in node.log(),
+                "the node warns",
+                pause=0.02,
+            )
             resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limit)
 
     def test_more_hanging_targets_than_sockets_starve_no_other(self):

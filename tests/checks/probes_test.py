@@ -9,7 +9,7 @@ import tempfile
 import unittest
 import unittest.mock
 
-from tests.checks.targets import ALLOWED, FENCE, Registry, Target, mute_port, wait
+from tests.checks.targets import ALLOWED, FENCE, Registry, Target, mute_port
 from tests.clients import certificates, harness
 from tests.consul import agents
 
@@ -53,7 +53,9 @@ class OneNode(unittest.TestCase):
         with harness.running("kvorum", *ALLOWED, "--storage.max_key_bytes", "1024") as server:
             registry = Registry(self.enterContext(server.client()))
             registry.call("SET", "services/bad/a", self.target.instance(id="x" * 1020))
-            wait(lambda: "cannot write" in server.log(), "the leader warns")
+            harness.wait_until(
+                lambda: "cannot write" in server.log(), "the leader warns", pause=0.02
+            )
             self.assertRegex(registry.first_state(self.target.instance()), "^passing")
 
     def test_only_a_change_of_state_is_written(self):
@@ -106,14 +108,20 @@ class OneNode(unittest.TestCase):
         self.registry.wait_keys(*kept)
 
         def last_failure_is(reason):
-            wait(lambda: self.registry.state("web/a", "_last_failure").endswith(reason), reason)
+            harness.wait_until(
+                lambda: self.registry.state("web/a", "_last_failure").endswith(reason),
+                reason,
+                pause=0.02,
+            )
 
         self.call("PEXPIRE", "services/_health/web/a/1", 1)
         last_failure_is(" TTL expired")
         self.call("SET", "services/_health/web/a/1", "critical disk full")
         last_failure_is(" disk full")
         self.call("SET", "services/web/a", self.target.instance(ttl_ms=1, deregister_after_ms=100))
-        wait(lambda: not self.call("EXISTS", "services/web/a"), "it is deregistered")
+        harness.wait_until(
+            lambda: not self.call("EXISTS", "services/web/a"), "it is deregistered", pause=0.02
+        )
 
     def test_tcp_checks_close_their_sockets(self):
         with mute_port(listens=False) as address:
@@ -195,7 +203,9 @@ class OneNode(unittest.TestCase):
     def test_a_missing_permission_is_logged_and_the_write_is_repeated(self):
         self.call("ACL", "SETUSER", "checker", "-set")
         self.call("SET", "services/web/a", self.target.instance(interval_ms=10**9))
-        wait(lambda: "services.user cannot write" in self.server.log(), "the node warns")
+        harness.wait_until(
+            lambda: "services.user cannot write" in self.server.log(), "the node warns", pause=0.02
+        )
         self.call("ACL", "SETUSER", "checker", "+set")
         self.registry.wait_state("web/a", "passing")
 
@@ -214,9 +224,15 @@ class Options(unittest.TestCase):
         with Target(500) as web, agents.one_node(*ALLOWED) as agent:
             check = {"HTTP": web.url, "Interval": "1s"}
             agent.put("/v1/agent/service/register", {"Name": "web", "Port": 1, "Check": check})
-            wait(lambda: b": 500" in agent.get("/v1/health/state/critical").body, "it has a reason")
+            harness.wait_until(
+                lambda: b": 500" in agent.get("/v1/health/state/critical").body,
+                "it has a reason",
+                pause=0.02,
+            )
             web.reply = 200
-            wait(lambda: agent.get("/v1/health/service/web?passing").json, "it passes")
+            harness.wait_until(
+                lambda: agent.get("/v1/health/service/web?passing").json, "it passes", pause=0.02
+            )
 
     def test_a_name_is_judged_by_its_addresses(self):
         flags = ["--services.check_networks", "127.0.0.2"]

@@ -14,10 +14,6 @@ ALLOWED = ["--services.check_networks", "127.0.0.1/32"]
 FENCE = "services/_health/_checker"
 
 
-def wait(condition, what):
-    return harness.wait_until(condition, what, pause=0.02)
-
-
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -62,7 +58,9 @@ class Target(socketserver.ThreadingTCPServer):
 
     def wait_probes(self, count=3):
         goal = self.connections + count
-        wait(lambda: self.connections >= goal, f"{count} more probes arrive")
+        harness.wait_until(
+            lambda: self.connections >= goal, f"{count} more probes arrive", pause=0.02
+        )
 
     def instance(self, **check):
         """A value whose only check, with the id 1, is by default an HTTP check of this server."""
@@ -126,7 +124,11 @@ class Registry:
 
     def wait_state(self, subject, start, **where):
         try:
-            wait(lambda: self.state(subject, **where).startswith(start), f"{subject} is {start}")
+            harness.wait_until(
+                lambda: self.state(subject, **where).startswith(start),
+                f"{subject} is {start}",
+                pause=0.02,
+            )
         except TimeoutError as error:
             raise AssertionError(f"{error}, but {self.state(subject, **where)!r}") from None
         return self.state(subject, **where)
@@ -135,7 +137,7 @@ class Registry:
         """Registers a new instance, and returns its first state."""
         subject = f"web/{self.call('INCR', 'instances')}"
         self.call("SET", f"services/{subject}", value)
-        state = wait(lambda: self.state(subject), f"{value} has a state")
+        state = harness.wait_until(lambda: self.state(subject), f"{value} has a state", pause=0.02)
         self.call("DEL", f"services/{subject}")
         return state
 
@@ -144,4 +146,8 @@ class Registry:
 
     def wait_keys(self, *keys):
         wanted = {key.encode() for key in keys}
-        wait(lambda: set(self.call("KEYS", "*services/*")) == wanted, f"only {keys} are left")
+        harness.wait_until(
+            lambda: set(self.call("KEYS", "*services/*")) == wanted,
+            f"only {keys} are left",
+            pause=0.02,
+        )

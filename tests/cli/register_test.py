@@ -27,10 +27,6 @@ PATIENT = ["--ttl", "1h", "--timeout", "30s"]
 STUBBORN = "trap '' TERM; sleep 600 & echo $$ $! > pids; wait"
 
 
-def until(condition, what):
-    return harness.wait_until(condition, what, WAIT_SECONDS, 0.01)
-
-
 def alive(pid):
     try:
         stat = pathlib.Path(f"/proc/{pid}/stat").read_text()
@@ -91,13 +87,17 @@ class Register(unittest.TestCase):
         return file.read_text() if file.exists() else ""
 
     def wait_words(self, name):
-        return until(lambda: self.text(name).split(), f"{name} is written")
+        return harness.wait_until(lambda: self.text(name).split(), f"{name} is written", pause=0.01)
 
     def wait_value(self, value):
-        until(lambda: self.call("GET", KEY) == value, f"the key is {value}")
+        harness.wait_until(
+            lambda: self.call("GET", KEY) == value, f"the key is {value}", pause=0.01
+        )
 
     def wait_dead(self, pids):
-        until(lambda: not any(map(alive, pids)), "the command and its child are dead")
+        harness.wait_until(
+            lambda: not any(map(alive, pids)), "the command and its child are dead", pause=0.01
+        )
 
     def expect_exit(self, process, status, message=""):
         self.assertEqual(process.wait(WAIT_SECONDS), status)
@@ -115,12 +115,14 @@ class Register(unittest.TestCase):
                 return False
             return deadline > first_deadlines.setdefault(after[0][2], deadline) + 200
 
-        until(renewed, f"{key} is renewed")
+        harness.wait_until(renewed, f"{key} is renewed", pause=0.01)
 
     def test_the_registration_follows_the_check(self):
         check = ["--check", "echo run >> runs; test -e healthy", "--check-interval", "20ms"]
         process = self.start(*INSTANCE, *PATIENT, *check)
-        until(lambda: self.text("runs").count("run") >= 3, "several checks have failed")
+        harness.wait_until(
+            lambda: self.text("runs").count("run") >= 3, "several checks have failed", pause=0.01
+        )
         self.assertIsNone(self.call("GET", KEY))
         healthy = self.folder / "healthy"
         healthy.touch()
@@ -146,7 +148,11 @@ class Register(unittest.TestCase):
 
     def test_a_slow_check_fails(self):
         self.start(*INSTANCE, *PATIENT, "--check", "sleep 600", "--check-timeout", "20ms")
-        until(lambda: "longer than --check-timeout" in self.text("log"), "the check times out")
+        harness.wait_until(
+            lambda: "longer than --check-timeout" in self.text("log"),
+            "the check times out",
+            pause=0.01,
+        )
         self.assertIsNone(self.call("GET", KEY))
 
     def test_signals_are_passed_on_and_deregistration_comes_first(self):
@@ -185,11 +191,11 @@ class Register(unittest.TestCase):
     def test_an_existing_permanent_key_gets_the_ttl(self):
         self.call("SET", KEY, ADDRESS)
         self.start(*INSTANCE, *PATIENT)
-        until(lambda: self.call("PTTL", KEY) > 0, "the key has a TTL")
+        harness.wait_until(lambda: self.call("PTTL", KEY) > 0, "the key has a TTL", pause=0.01)
 
     def test_the_registration_of_a_successor_is_kept(self):
         process = self.start("a", ADDRESS, "--prefix", "services/web/", *PATIENT)
-        until(lambda: "registered" in self.text("log"), "it is registered")
+        harness.wait_until(lambda: "registered" in self.text("log"), "it is registered", pause=0.01)
         self.assertEqual(self.call("GETSET", KEY, "successor"), ADDRESS)
         process.terminate()
         self.expect_exit(process, 0)
@@ -198,7 +204,9 @@ class Register(unittest.TestCase):
     def start_registered(self, *arguments, **options):
         before = self.text("log").count(": registered")
         process = self.start(*arguments, **options)
-        until(lambda: self.text("log").count(": registered") > before, "it is registered")
+        harness.wait_until(
+            lambda: self.text("log").count(": registered") > before, "it is registered", pause=0.01
+        )
         return process
 
     def stop(self, process):
@@ -244,7 +252,11 @@ class Register(unittest.TestCase):
     def test_a_replaced_process_waits_until_the_key_is_free(self):
         self.start_registered(*INSTANCE, "--ttl", "3s", *self.least_user())
         new = self.start("web/a", "10.0.0.2:80", *PATIENT)
-        until(lambda: "waiting until the key is free" in self.text("log"), "the old one waits")
+        harness.wait_until(
+            lambda: "waiting until the key is free" in self.text("log"),
+            "the old one waits",
+            pause=0.01,
+        )
         self.assertEqual(self.call("GET", KEY), b"10.0.0.2:80")
         self.stop(new)
         self.wait_value(ADDRESS)
@@ -263,9 +275,13 @@ class Register(unittest.TestCase):
         self.start_registered(*INSTANCE, "--ttl", "1h", "--timeout", "500ms")
         self.server.pause()
         self.addCleanup(self.server.resume)
-        until(lambda: self.text("log").endswith("no reply in time\n"), "a renewal fails")
+        harness.wait_until(
+            lambda: self.text("log").endswith("no reply in time\n"), "a renewal fails", pause=0.01
+        )
         self.server.resume()
-        until(lambda: self.text("log").endswith(": registered\n"), "it is renewed")
+        harness.wait_until(
+            lambda: self.text("log").endswith(": registered\n"), "it is renewed", pause=0.01
+        )
 
     def test_flags_build_the_json_value(self):
         flags = "--tag a --tag [b,c] --meta v=1=\" --priority 0 --weight 7 --probe-http /up"
@@ -316,7 +332,11 @@ class Register(unittest.TestCase):
         first = self.start(*LOCK, *PATIENT, script=script.format("first"))
         first_fence, first_token = self.wait_words("first")
         self.start(*INSTANCE, *LOCK, *PATIENT, script=script.format("second"))
-        until(lambda: f'held by "{first_token}"' in self.text("log"), "the second one waits")
+        harness.wait_until(
+            lambda: f'held by "{first_token}"' in self.text("log"),
+            "the second one waits",
+            pause=0.01,
+        )
         self.assertEqual(self.text("second"), "")
         self.assertIsNone(self.call("GET", KEY))
         first.terminate()
@@ -337,7 +357,9 @@ class Register(unittest.TestCase):
         machine that stalls, the holder rightly gives up; the next one gets more time."""
         for seconds in (1, 4, 16):
             process = self.start(*LOCK, f"--ttl={seconds}s", script=f"sleep {seconds}; {STUBBORN}")
-            until(lambda: self.text("pids") or process.poll(), "the first TTL has passed")
+            harness.wait_until(
+                lambda: self.text("pids") or process.poll(), "the first TTL has passed", pause=0.01
+            )
             if self.text("pids"):
                 return process, self.wait_words("pids")
         self.fail("renewals do not keep the command running")
@@ -358,7 +380,9 @@ class Register(unittest.TestCase):
 
     def test_a_lock_that_was_taken_away_is_left_alone(self):
         process = self.start(*LOCK, "--ttl", "3s")
-        until(lambda: "holding the lock" in self.text("log"), "it has the lock")
+        harness.wait_until(
+            lambda: "holding the lock" in self.text("log"), "it has the lock", pause=0.01
+        )
         self.call("SET", "leader", "other")
         self.expect_exit(process, 75)
         self.assertEqual(self.call("GET", "leader"), b"other")

@@ -58,16 +58,39 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
-def wait_until(condition, what, seconds=START_SECONDS, pause=0.002):
-    """Waits until `condition` is true. Raises an exception with `what` if that takes too long."""
+def wait_until(condition, what, seconds=START_SECONDS, pause=0.002, ignore=()):
+    """Waits until `condition` is true. Raises an exception with `what` if that takes too long.
+    Exceptions of the types in `ignore` count as "not yet"."""
     deadline = time.monotonic() + seconds
     while True:
-        value = condition()
-        if value:
-            return value
+        detail = ""
+        try:
+            if value := condition():
+                return value
+        except ignore as error:
+            detail = f", but {error!r}"
         if time.monotonic() > deadline:
-            raise TimeoutError(f"after {seconds} s still not: {what}")
+            raise TimeoutError(f"after {seconds} s still not: {what}{detail}")
         time.sleep(pause)
+
+
+def wait_for_value(read, wanted, seconds=START_SECONDS):
+    """Waits until `read` returns `wanted`. A failed connection counts as "not yet". If that takes
+    too long, the failure shows the last value."""
+    last = None
+
+    def matches():
+        nonlocal last
+        try:
+            last = read()
+        except OSError as error:
+            last = error
+        return last == wanted
+
+    try:
+        wait_until(matches, "", seconds, pause=0.1)
+    except TimeoutError:
+        raise AssertionError(f"after {seconds} s still {last!r}, not {wanted!r}") from None
 
 
 class ReplyError(Exception):

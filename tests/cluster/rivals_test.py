@@ -11,7 +11,7 @@ import urllib.request
 
 from tests.clients import harness
 from tests.cluster.nodes import REMOVED_STATUS, WAIT_SECONDS, pairs
-from tests.cluster.sites_test import SitesCase, reply, status, wait, wait_kinds
+from tests.cluster.sites_test import SitesCase, reply, status, wait_kinds
 from tests.cluster.takeover_test import SECRET, takeover
 
 CHECKS = ["--services.check-networks", "127.0.0.0/8"]
@@ -26,7 +26,11 @@ class Rivals(SitesCase):
     def take_over(self, lost, standby):
         for node in lost:
             node.kill()
-        wait(lambda: "most advanced" in takeover(standby).stdout, "a takeover is possible")
+        harness.wait_until(
+            lambda: "most advanced" in takeover(standby).stdout,
+            "a takeover is possible",
+            pause=0.02,
+        )
         done = takeover(standby, "--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
 
@@ -69,9 +73,15 @@ class Rivals(SitesCase):
         stale.start()
         with socket.create_server(("127.0.0.1", self.checked_port)), stale.client() as client:
             client.call("SUBSCRIBE", "news")
-            wait(lambda: reply(stale, "GET", "short") is None, "the key expires")
+            harness.wait_until(
+                lambda: reply(stale, "GET", "short") is None, "the key expires", pause=0.02
+            )
             state = "services/_health/web/a/up"
-            wait(lambda: reply(stale, "GET", state).startswith(b"passing"), "the check passes")
+            harness.wait_until(
+                lambda: reply(stale, "GET", state).startswith(b"passing"),
+                "the check passes",
+                pause=0.02,
+            )
         stale.kill()
         self.assert_yields(cluster, stale, production, b"production")
 
@@ -82,8 +92,12 @@ class Rivals(SitesCase):
         stale.extra += [*agent, "--raft.advertise_client", f"192.0.2.1:{stale.port}"]
         stale.start()
         key = "services/_health/_nodes/own/serfHealth"
-        wait(lambda: 0 < reply(stale, "PTTL", key) < 9000, "the member has a node")
-        wait(lambda: reply(stale, "PTTL", key) > 9000, "it renews the node")
+        harness.wait_until(
+            lambda: 0 < reply(stale, "PTTL", key) < 9000, "the member has a node", pause=0.02
+        )
+        harness.wait_until(
+            lambda: reply(stale, "PTTL", key) > 9000, "it renews the node", pause=0.02
+        )
         stale.kill()
         self.assert_yields(cluster, stale, production, b"production")
 
@@ -92,7 +106,11 @@ class Rivals(SitesCase):
         checks = [{"id": "up", "tcp": True, "interval_ms": 1000}]
         instance = {"host": "127.0.0.1", "port": self.checked_port, "checks": checks}
         node.call("SET", "services/web/a", json.dumps(instance))
-        wait(lambda: reply(node, "GET", "services/_health/web/a/up"), "the check has a state")
+        harness.wait_until(
+            lambda: reply(node, "GET", "services/_health/web/a/up"),
+            "the check has a state",
+            pause=0.02,
+        )
         node.call("SET", "short", "lived", "PX", 3000)
 
     def test_with_writes_in_both_an_operator_decides(self):
@@ -103,7 +121,9 @@ class Rivals(SitesCase):
             node.extra += ["--http-port", str(port)]
         ids = {node: str(status(node.start())["cluster"]) for node in ports}
         for node, rival in ((earlier, later), (later, earlier)):
-            wait(lambda node=node: status(node)["rivals"], "the rival is met")
+            harness.wait_until(
+                lambda node=node: status(node)["rivals"], "the rival is met", pause=0.02
+            )
             self.assertIn(f"RAFT TAKEOVER YIELD {ids[rival]} YES", node.log())
             with urllib.request.urlopen(f"http://127.0.0.1:{ports[node]}/metrics") as page:
                 self.assertIn(b"\nkvorum_raft_rival_clusters 1\n", page.read())
@@ -146,7 +166,9 @@ class Rivals(SitesCase):
         self.assertEqual(force(copy, "--yes").returncode, 0)
         copy.join = voter
         forced = status(copy.start())["cluster"]
-        wait(lambda: status(voter)["rivals"] == forced, "the copy is noticed")
+        harness.wait_until(
+            lambda: status(voter)["rivals"] == forced, "the copy is noticed", pause=0.02
+        )
         self.assertEqual(reply(voter, "SET", "k", "v"), "OK")
 
     def test_empty_nodes_of_the_old_site_join_the_cluster_that_calls_them(self):
@@ -163,10 +185,12 @@ class Rivals(SitesCase):
         for node in east:
             node.launch()
         for node in others:
-            wait(node.status, "the node joins")
+            harness.wait_until(node.status, "the node joins", pause=0.02)
             node.id = status(node)["node"]
         wait_kinds(standby, others, ["replica"] * 2)
-        wait(lambda: reply(others[0], "GET", "k") == b"v", "it has the data")
+        harness.wait_until(
+            lambda: reply(others[0], "GET", "k") == b"v", "it has the data", pause=0.02
+        )
         self.assertFalse((stranger.folder / "data/identity").exists())
 
 

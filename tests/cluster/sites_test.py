@@ -18,17 +18,13 @@ from tests.dns.lookups import DOMAIN, Resolver, free_port
 SPREAD = ["--raft.election-timeout-ms", "1000", "--raft.heartbeat-interval-ms", "100"]
 
 
-def wait(condition, what):
-    return harness.wait_until(condition, what, WAIT_SECONDS, 0.02)
-
-
 def status(node):
-    return wait(node.status, "RAFT STATUS is answered")
+    return harness.wait_until(node.status, "RAFT STATUS is answered", pause=0.02)
 
 
 def member(asked, node):
     """What `asked` says about `node` in RAFT MEMBERS."""
-    members = wait(asked.members, "RAFT MEMBERS is answered")
+    members = harness.wait_until(asked.members, "RAFT MEMBERS is answered", pause=0.02)
     return next((each for each in members if int(each["id"]) == node.id), {})
 
 
@@ -37,7 +33,9 @@ def kinds(asked, nodes):
 
 
 def wait_kinds(asked, nodes, wanted):
-    wait(lambda: kinds(asked, nodes) == wanted, f"the members are {wanted}")
+    harness.wait_until(
+        lambda: kinds(asked, nodes) == wanted, f"the members are {wanted}", pause=0.02
+    )
 
 
 def reply(node, *command, level="LEASE"):
@@ -94,16 +92,24 @@ class Replicas(SitesCase):
         self.assertIn("kvorum_raft_staleness_seconds ", metrics)
 
         cluster.isolate(replica)
-        wait(lambda: status(replica)["leader"] == 0, "the replica misses its leader")
+        harness.wait_until(
+            lambda: status(replica)["leader"] == 0, "the replica misses its leader", pause=0.02
+        )
         self.assertEqual(resolver.outcome(f"web.{DOMAIN}"), ["10.0.0.1"])
         voter.call("SET", "k", "3")
         self.assertEqual(reply(replica, "GET", "k", level="EVENTUAL MAXSTALE 600000"), b"2")
         self.assertIn("STALE", reply(replica, "GET", "k", level="EVENTUAL MAXSTALE 100"))
         self.assertIn("nothing was written", reply(replica, "SET", "k", "4"))
-        wait(lambda: int(member(voter, replica)["lag_ms"]) > 2000, "the lag shows")
+        harness.wait_until(
+            lambda: int(member(voter, replica)["lag_ms"]) > 2000, "the lag shows", pause=0.02
+        )
         resolver.wait(f"web.{DOMAIN}", "A", "SERVFAIL")
         cluster.heal()
-        wait(lambda: member(voter, replica)["lag_ms"] == b"0", "the replica has caught up")
+        harness.wait_until(
+            lambda: member(voter, replica)["lag_ms"] == b"0",
+            "the replica has caught up",
+            pause=0.02,
+        )
         self.assertEqual(reply(replica, "GET", "k"), b"3")
 
     def test_a_voter_gets_its_snapshot_before_a_slow_replica(self):
@@ -123,11 +129,21 @@ class Replicas(SitesCase):
             cluster.set_rule(node, replica, rate=20_000)
         snapshots = cluster.proxy.count("snapshots")
         replica.start()
-        wait(lambda: cluster.proxy.count("snapshots") > snapshots, "the slow snapshot begins")
+        harness.wait_until(
+            lambda: cluster.proxy.count("snapshots") > snapshots,
+            "the slow snapshot begins",
+            pause=0.02,
+        )
         voter.start()
-        wait(lambda: reply(voter, "DBSIZE") == 200, "the voter has caught up")
+        harness.wait_until(
+            lambda: reply(voter, "DBSIZE") == 200, "the voter has caught up", pause=0.02
+        )
         self.assertEqual(reply(replica, "DBSIZE", level="EVENTUAL"), 0)
-        wait(lambda: isinstance(reply(voter, "RAFT", "CHECK"), bytes), "the voters are compared")
+        harness.wait_until(
+            lambda: isinstance(reply(voter, "RAFT", "CHECK"), bytes),
+            "the voters are compared",
+            pause=0.02,
+        )
         cluster.heal()
         self.assertEqual(cluster.differences(), [])
 
@@ -142,7 +158,9 @@ class Replicas(SitesCase):
         replica.site = "north"
         replica.restart()
         leader.restart()
-        wait(lambda: member(leader, replica)["site"] == b"north", "the new site is known")
+        harness.wait_until(
+            lambda: member(leader, replica)["site"] == b"north", "the new site is known", pause=0.02
+        )
         self.assertEqual(kinds(leader, [leader, replica]), ["replica", "voter"])
         self.assertIn(b"has only 1", reply(leader, "RAFT", "MOVE", "north"))
 

@@ -16,7 +16,7 @@ import unittest
 from tests.clients import harness
 from tests.cluster.nodes import REMOVED_STATUS, WAIT_SECONDS, Cluster, pairs
 from tests.cluster.peer import Peer
-from tests.cluster.sites_test import SitesCase, kinds, member, reply, status, wait, wait_kinds
+from tests.cluster.sites_test import SitesCase, kinds, member, reply, status, wait_kinds
 
 SECRET = ["--raft.secret", "a secret of the members"]
 PROMISE_SECONDS = 120
@@ -60,11 +60,17 @@ class Takeover(SitesCase):
         for node in nodes:
             node.kill()
         for node in left:
-            wait(lambda node=node: status(node)["leader"] == 0, "the leader is missed")
+            harness.wait_until(
+                lambda node=node: status(node)["leader"] == 0, "the leader is missed", pause=0.02
+            )
 
     def test_the_most_advanced_member_leads_and_the_old_site_stops(self):
         cluster, east, west = self.sites(arguments=SECRET)
-        wait(lambda: "RAFT MOVE" in takeover(west[0], "--yes").stderr, "the takeover is refused")
+        harness.wait_until(
+            lambda: "RAFT MOVE" in takeover(west[0], "--yes").stderr,
+            "the takeover is refused",
+            pause=0.02,
+        )
         cluster.write("everywhere", "1")
         cluster.wait_caught_up()
         cluster.part([[*east, west[1]], west], "cut")
@@ -174,16 +180,25 @@ class Takeover(SitesCase):
         cluster.wait_caught_up()
         first.start()
         for node in others:
-            wait(lambda node=node: "which is forming" in node.log(), "an invitation arrives")
-        wait(lambda: "not complete" in voter.log(), "the voter meets the leader of the takeover")
+            harness.wait_until(
+                lambda node=node: "which is forming" in node.log(),
+                "an invitation arrives",
+                pause=0.02,
+            )
+        harness.wait_until(
+            lambda: "not complete" in voter.log(),
+            "the voter meets the leader of the takeover",
+            pause=0.02,
+        )
         self.assertIn("CLUSTERDOWN", reply(first, "SET", "k", "first"))
         self.assertEqual([reply(node, "GET", "k") for node in (voter, *others)], [b"later"] * 3)
 
         voter.kill()
         for node in (first, *others):
-            wait(
+            harness.wait_until(
                 lambda node=node: "different clusters" in takeover(node, "--yes").stderr,
                 "the abandoned takeover is named",
+                pause=0.02,
             )
         self.assertIn(f"{first.id} in ", takeover(others[0]).stderr)
         first.kill()
@@ -213,10 +228,14 @@ class Takeover(SitesCase):
         empty.extra += ["--join", ",".join(node.address for node in cluster.nodes)]
         cluster.set_rule(voter, empty, rate=20_000)
         empty.start()
-        wait(lambda: member(standby, empty), "the replica is a member")
+        harness.wait_until(lambda: member(standby, empty), "the replica is a member", pause=0.02)
         self.lose([voter], [standby, empty])
         self.assertEqual(status(empty)["applied_index"], 0)
-        wait(lambda: takeover(standby, "--yes").returncode == 0, "the takeover is complete")
+        harness.wait_until(
+            lambda: takeover(standby, "--yes").returncode == 0,
+            "the takeover is complete",
+            pause=0.02,
+        )
         wait_kinds(standby, [standby, empty], ["voter"] * 2)
         self.assertEqual(reply(empty, "DBSIZE"), 120)
 
@@ -229,12 +248,20 @@ class Takeover(SitesCase):
         self.lose(east, west)
         old_cluster = status(west[0])["cluster"]
         cluster.degrade(no_snapshots=True)
-        wait(lambda: "most advanced" in takeover(west[0]).stdout, "a takeover is possible")
+        harness.wait_until(
+            lambda: "most advanced" in takeover(west[0]).stdout,
+            "a takeover is possible",
+            pause=0.02,
+        )
         plan = pairs(west[0].call("RAFT", "TAKEOVER", "YES"))
         first = next(node for node in west if node.id == int(plan["leader"]))
         replica = next(node for node in west if node.id == int(plan["replicas"].split()[0]))
         voters = [node for node in west if node not in (first, replica)]
-        wait(lambda: all(status(node)["cluster"] != old_cluster for node in west), "all follow")
+        harness.wait_until(
+            lambda: all(status(node)["cluster"] != old_cluster for node in west),
+            "all follow",
+            pause=0.02,
+        )
         for node in voters:
             node.pause()  # after a restart, the replica would recognize the copy as old
             shutil.copytree(node.folder / "data", node.folder / "copy")
@@ -258,11 +285,15 @@ class Takeover(SitesCase):
         def is_allowed():
             return f"Node {replica.id} is the most advanced" in takeover(asked).stdout
 
-        wait(is_allowed, "the preview is allowed")
+        harness.wait_until(is_allowed, "the preview is allowed", pause=0.02)
         greeting = {"cluster": status(other)["cluster"], "sender": first.id, "receiver": other.id}
         with Peer(other.peer_port, purpose="snapshot", **greeting):
-            wait(lambda: "majority of the voters" in takeover(asked).stderr, "it is refused")
-        wait(is_allowed, "the preview is allowed again")
+            harness.wait_until(
+                lambda: "majority of the voters" in takeover(asked).stderr,
+                "it is refused",
+                pause=0.02,
+            )
+        harness.wait_until(is_allowed, "the preview is allowed again", pause=0.02)
 
         # Each node counts the wait by itself, so this does not shorten the one at `asked`.
         refused = reply(other, "RAFT", "TAKEOVER", "YES", "GIVEUP", first.id)
@@ -329,7 +360,9 @@ class Takeover(SitesCase):
             preexec_fn=harness.die_with_parent,
         ) as command:
             self.assertIn(f"waiting for node {leader}", command.stderr.readline())
-            wait(lambda: not chosen.running(), "the chosen node fails to restart")
+            harness.wait_until(
+                lambda: not chosen.running(), "the chosen node fails to restart", pause=0.02
+            )
             (chosen.folder / "identity").rename(data / "identity")
             (data / "takeover").unlink()
             chosen.start()
@@ -379,9 +412,15 @@ class Takeover(SitesCase):
         newer = cluster.join(site="west")
         cluster.wait_members(2, learners=1)
         self.assertEqual(reply(newer, "GET", "k"), b"v")
-        wait(lambda: reply(newer, "RAFT", "REMOVE", first.id) == "OK", "the founder is removed")
+        harness.wait_until(
+            lambda: reply(newer, "RAFT", "REMOVE", first.id) == "OK",
+            "the founder is removed",
+            pause=0.02,
+        )
         cluster.wait_removed(first)
-        wait(lambda: status(newer)["takeover_last_id"] == "1-0", "the takeover is known")
+        harness.wait_until(
+            lambda: status(newer)["takeover_last_id"] == "1-0", "the takeover is known", pause=0.02
+        )
         given_up = old.id
         force = [harness.binary(), "force-new-cluster", "--data-dir", old.folder / "data", "--yes"]
         for reason, next_step in (

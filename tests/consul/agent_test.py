@@ -13,7 +13,15 @@ import unittest
 from tests.clients import certificates, harness
 from tests.consul.agent_process import AgentProcess
 from tests.consul.agents import one_node, three_nodes
-from tests.consul.registrations import PASSING, REGISTER, eventually, ids, put, register, web_server
+from tests.consul.registrations import (
+    PASSING,
+    REGISTER,
+    WAIT_SECONDS,
+    ids,
+    put,
+    register,
+    web_server,
+)
 
 try:
     import dns.message
@@ -66,16 +74,18 @@ class Registering(Case):
         self.assertEqual([check["Type"] for check in entry["Checks"]], ["", "http", "ttl"])
         self.assertNotIn(b"secret", self.redis("GET", "services/web/web@m1"))
         passing = dict.fromkeys(["serfHealth", "page", "ttl"], "passing")
-        eventually(lambda: states(agent), passing)
+        harness.wait_for_value(lambda: states(agent), passing, WAIT_SECONDS)
         for transport in (dns.query.udp, dns.query.tcp):
             self.assertEqual(addresses(agent, "web.service.consul", transport), ["192.0.2.1"])
 
         page.health = 500
         put(agent, "/v1/agent/check/warn/ttl?note=%FF%FE")
-        eventually(lambda: states(member), {**passing, "page": "critical", "ttl": "warning"})
+        harness.wait_for_value(
+            lambda: states(member), {**passing, "page": "critical", "ttl": "warning"}, WAIT_SECONDS
+        )
         self.assertEqual(addresses(agent, "web.service.consul"), [])
         put(agent, "/v1/agent/check/register", {"Name": "ttl", "ServiceID": "web", "TTL": "50ms"})
-        eventually(lambda: states(member)["ttl"], "critical")
+        harness.wait_for_value(lambda: states(member)["ttl"], "critical", WAIT_SECONDS)
         put(agent, "/v1/agent/service/deregister/web")
         self.assertEqual(self.redis("KEYS", "*web*"), [])
 
@@ -106,7 +116,7 @@ class Registering(Case):
             register(agent, "web", "a", Check=PASSING)
             return deadline() > first + 50
 
-        eventually(is_later, True)
+        harness.wait_for_value(is_later, True, WAIT_SECONDS)
 
     def test_it_repairs_the_clusters_copy(self):
         member = self.member()
@@ -114,13 +124,15 @@ class Registering(Case):
         register(agent, "web", "a", Check=PASSING)
         wanted = {"serfHealth": "passing", "service:a": "passing"}
         self.redis("FLUSHALL")
-        eventually(lambda: states(member), wanted)
+        harness.wait_for_value(lambda: states(member), wanted, WAIT_SECONDS)
         self.redis("SET", "services/_health/web/a@m1/service:a", "critical")
         stray = self.redis("GET", "services/web/a@m1")
         self.redis("SET", "services/web/stray@m1", stray)
         external = {"Node": "m1", "SkipNodeUpdate": True, "Service": {"Service": "db"}}
         put(member, "/v1/catalog/register", external)
-        eventually(lambda: (ids(member.get(WEB)), states(member)), (["a"], wanted))
+        harness.wait_for_value(
+            lambda: (ids(member.get(WEB)), states(member)), (["a"], wanted), WAIT_SECONDS
+        )
         self.assertEqual(ids(member.get("/v1/health/service/db")), ["db"])
         revision = self.redis("FETCH", "none")[0]
         member.get(f"{WEB}?index={member.get(WEB).index}&wait=2500ms")
@@ -141,8 +153,11 @@ class Registering(Case):
         self.assert_refused(agent.get("/v1/kv/a"), 500, "No known Consul servers")
         member.server.start()
         member.wait_ready(WEB)
-        eventually(lambda: (ids(member.get(WEB)), ids(member.get(WEB + "?passing"))),
-                   (["comes", "stays"],) * 2)  # fmt: skip
+        harness.wait_for_value(
+            lambda: (ids(member.get(WEB)), ids(member.get(WEB + "?passing"))),
+            (["comes", "stays"],) * 2,
+            WAIT_SECONDS,
+        )
 
     def test_it_leaves_when_it_is_stopped_and_returns_with_its_services(self):
         member = self.member()
@@ -151,10 +166,10 @@ class Registering(Case):
         session = agent.put("/v1/session/create").json["ID"]
         self.assertEqual(member.get(f"/v1/session/info/{session}").json[0]["Node"], "m1")
         self.assertEqual(agent.stop(), 0)
-        eventually(lambda: self.redis("KEYS", "*"), [])
+        harness.wait_for_value(lambda: self.redis("KEYS", "*"), [], WAIT_SECONDS)
         (agent.files / "stay.hcl").write_text("leave_on_terminate = false")
         agent.start()
-        eventually(lambda: ids(member.get(WEB + "?passing")), ["a"])
+        harness.wait_for_value(lambda: ids(member.get(WEB + "?passing")), ["a"], WAIT_SECONDS)
         self.assertEqual(agent.stop(), 0)
         self.assertEqual(ids(member.get(WEB)), ["a"])
 
@@ -182,7 +197,7 @@ class Registering(Case):
         def hosts():
             return [entry["Node"]["Address"] for entry in member.get(WEB + "?passing").json]
 
-        eventually(hosts, ["192.0.2.1", "192.0.2.2"])
+        harness.wait_for_value(hosts, ["192.0.2.1", "192.0.2.2"], WAIT_SECONDS)
 
     def test_it_refuses_node_checks_that_the_cluster_has_no_room_for(self):
         member = self.member()
@@ -191,7 +206,11 @@ class Registering(Case):
         statuses = [agent.put("/v1/agent/check/register", check).status for check in checks]
         self.assertEqual(set(statuses), {200, 400})
         put(agent, "/v1/agent/maintenance?enable=true&reason=" + "y" * 4000)
-        eventually(lambda: len(member.get("/v1/health/node/m1").json), statuses.count(200) + 2)
+        harness.wait_for_value(
+            lambda: len(member.get("/v1/health/node/m1").json),
+            statuses.count(200) + 2,
+            WAIT_SECONDS,
+        )
 
     def test_it_takes_the_id_in_consuls_folder(self):
         agent = self.agent(self.member())
@@ -244,7 +263,9 @@ class Forwarding(Case):
             watcher = pool.submit(agent.get, path)
             session = agent.put("/v1/session/create").json["ID"]
             cluster.nodes[0].kill()
-            eventually(lambda: agent.put("/v1/kv/watched", "after").status, 200)
+            harness.wait_for_value(
+                lambda: agent.put("/v1/kv/watched", "after").status, 200, WAIT_SECONDS
+            )
             self.assertEqual(watcher.result().body, b"after")
             self.assertEqual(len(agent.get(f"/v1/session/info/{session}").json), 1)
 
@@ -259,14 +280,14 @@ class Forwarding(Case):
         put(agent, "/v1/kv/watched", "before")
         path = f"/v1/kv/watched?index={member.get('/v1/kv/watched').index}"
         agent.kill()
-        eventually(is_full, True)
+        harness.wait_for_value(is_full, True, WAIT_SECONDS)
         register(agent.start(), "web", "a", Check=PASSING)
         harness.wait_until(lambda: "are busy" in agent.log(), "the agent has been turned away")
         register(agent, "web", "b", Check=PASSING)
         for watcher in watchers:
             watcher.close()
-        eventually(lambda: member.get(WEB).status, 200)
-        eventually(lambda: ids(member.get(WEB + "?passing")), ["a", "b"])
+        harness.wait_for_value(lambda: member.get(WEB).status, 200, WAIT_SECONDS)
+        harness.wait_for_value(lambda: ids(member.get(WEB + "?passing")), ["a", "b"], WAIT_SECONDS)
 
     def test_it_reaches_a_member_over_tls(self):
         authority = certificates.Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
@@ -302,7 +323,7 @@ class Tokens(Case):
         policy = {"enabled": True, "default_policy": "deny", "tokens": {"agent": "m1:agent"}}
         (self.local.files / "acl.json").write_text(json.dumps({"acl": policy}))
         self.local.start()
-        eventually(lambda: self.local.get("/v1/agent/self").status, 403)
+        harness.wait_for_value(lambda: self.local.get("/v1/agent/self").status, 403, WAIT_SECONDS)
 
     def assert_only_web_has_web(self, status):
         for path in ("service/deregister/a", "check/fail/service:a", "maintenance?enable=true"):
@@ -334,7 +355,9 @@ class Tokens(Case):
         register(self.local, "db", "b", "db:p")
         self.port.server.start()
         harness.wait_until(lambda: "refuses to register" in self.local.log(), "it is refused")
-        eventually(lambda: ids(self.port.get("/v1/health/service/db", token="admin")), ["b"])
+        harness.wait_for_value(
+            lambda: ids(self.port.get("/v1/health/service/db", token="admin")), ["b"], WAIT_SECONDS
+        )
         self.assertEqual(ids(self.port.get(WEB, token="admin")), ["a"])
 
     def test_a_token_that_the_cluster_has_not_accepted_leaves_no_check_behind(self):
@@ -345,7 +368,9 @@ class Tokens(Case):
         self.port.server.start()
         harness.wait_until(lambda: "refuses to register" in self.local.log(), "it is refused")
         # It checks new tokens only from its next heartbeat on.
-        eventually(lambda: self.local.get("/v1/agent/checks", token="admin").status, 200)
+        harness.wait_for_value(
+            lambda: self.local.get("/v1/agent/checks", token="admin").status, 200, WAIT_SECONDS
+        )
         register(self.local, "web", "a", "web:p")
         self.assertEqual(self.local.get("/v1/agent/checks", token="admin").json, {})
 
@@ -363,10 +388,10 @@ class Tokens(Case):
         admin.call("ACL", "DELUSER", "ops")
         admin.call("ACL", "SETUSER", "web", "resetpass", ">new")
         put(self.local, "/v1/agent/check/warn/added", token="web:new")
-        eventually(state, b"warning")
+        harness.wait_for_value(state, b"warning", WAIT_SECONDS)
         put(self.local, "/v1/agent/check/register", {**added, "TTL": "2s"}, token="web:new")
         admin.call("ACL", "DELUSER", "web")
-        eventually(lambda: admin.call("KEYS", "*web*"), [])
+        harness.wait_for_value(lambda: admin.call("KEYS", "*web*"), [], WAIT_SECONDS)
 
     def test_a_registration_without_a_token_follows_the_default_token(self):
         def use_default(token):
@@ -381,7 +406,9 @@ class Tokens(Case):
         admin.call("ACL", "SETUSER", "web", "resetpass", ">new")
         use_default("web:new")
         admin.call("DEL", "services/web/a@m1")
-        eventually(lambda: admin.call("KEYS", "*web*"), [b"services/web/a@m1"])
+        harness.wait_for_value(
+            lambda: admin.call("KEYS", "*web*"), [b"services/web/a@m1"], WAIT_SECONDS
+        )
 
     def test_it_stops_if_the_cluster_lacks_the_policy_of_its_files(self):
         self.local.kill()
@@ -403,7 +430,9 @@ class Files(Case):
             check { id = "more" name = "more" service_id = "json" ttl = "10m" }""")
         register(agent.start(), "web", "api")
         put(agent, "/v1/agent/check/pass/alive")
-        eventually(lambda: ids(member.get(WEB + "?node-meta=rack:1")), ["api", "hcl", "json"])
+        harness.wait_for_value(
+            lambda: ids(member.get(WEB + "?node-meta=rack:1")), ["api", "hcl", "json"], WAIT_SECONDS
+        )
 
         (agent.files / "b.hcl").write_text('service { name = "web" id = "new" port = "none" }')
         self.assertFalse(agent.reload())
@@ -412,14 +441,16 @@ class Files(Case):
         self.assertEqual(sorted(agent.get("/v1/agent/services").json), ["api", "hcl", "json"])
         (agent.files / "b.hcl").write_text('domain = "example" service { name = "web" id = "new" }')
         self.assertTrue(agent.reload())
-        eventually(lambda: ids(member.get(WEB + "?passing")), ["api", "json", "new"])
+        harness.wait_for_value(
+            lambda: ids(member.get(WEB + "?passing")), ["api", "json", "new"], WAIT_SECONDS
+        )
         self.assertEqual(states(member), {"serfHealth": "passing", "alive": "passing"})
         self.assertEqual(addresses(agent, "m1.node.example"), ["192.0.2.1"])
 
         agent.kill()
         (agent.files / "a.json").unlink()
         agent.start()
-        eventually(lambda: ids(member.get(WEB)), ["api", "new"])
+        harness.wait_for_value(lambda: ids(member.get(WEB)), ["api", "new"], WAIT_SECONDS)
 
     def test_scripts_run_only_from_the_files_and_only_if_enabled(self):
         member = self.member()
@@ -432,7 +463,7 @@ class Files(Case):
         (agent.files / "b.hcl").write_text("enable_script_checks = true")
         agent.start()
         wanted = {"serfHealth": "passing", "own": "warning", "of-node": "warning"}
-        eventually(lambda: states(member), wanted)
+        harness.wait_for_value(lambda: states(member), wanted, WAIT_SECONDS)
         self.assertIn("slow", member.get("/v1/health/checks/web").json[0]["Output"])
         self.assert_refused(agent.put(REGISTER, {"Name": "db", "Check": check}), 400, "Args")
 

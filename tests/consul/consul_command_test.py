@@ -9,7 +9,7 @@ import tempfile
 
 from tests.clients import harness
 from tests.consul.agents import consul_program
-from tests.consul.kv_support import FailOverCase, main, until
+from tests.consul.kv_support import FailOverCase, main, wait_until
 
 
 class Commands(FailOverCase):
@@ -61,8 +61,8 @@ class Commands(FailOverCase):
         job += "sleep 0.3; echo -1 >>log"
         command = ["lock", f"-n={limit}", f"jobs/{limit}", job]
         running = [self.start(agent, *command) for agent in [self.first, self.second] * 2]
-        until(lambda: len(self.first.get("/v1/session/list").json) == 4, "all contend")
-        until(lambda: len(self.log.read_text().split()) == limit, "the first jobs run")
+        wait_until(lambda: len(self.first.get("/v1/session/list").json) == 4, "all contend")
+        wait_until(lambda: len(self.log.read_text().split()) == limit, "the first jobs run")
         self.fail_over()
         (self.folder / "go").touch()
         self.assertEqual([process.wait(120) for process in running], [0] * 4)
@@ -81,12 +81,12 @@ class Commands(FailOverCase):
         self.kv("put", "conf/a", "1")
         self.start(self.second, "watch", "-type=key", "-key=conf/a", "cat >>log")
         self.start(self.second, "watch", "-type=keyprefix", "-prefix=conf/", "cat >>log")
-        until(lambda: self.log.read_text().count("MQ==") == 2, "both see the first value")
+        wait_until(lambda: self.log.read_text().count("MQ==") == 2, "both see the first value")
         self.fail_over()
         self.kv("put", "conf/a", "2")
-        until(lambda: self.log.read_text().count("Mg==") == 2, "both see the second value")
+        wait_until(lambda: self.log.read_text().count("Mg==") == 2, "both see the second value")
         self.kv("delete", "conf/a")
-        until(lambda: len(self.log.read_text().splitlines()) == 6, "both see the deletion")
+        wait_until(lambda: len(self.log.read_text().splitlines()) == 6, "both see the deletion")
         self.assertFalse(any(map(json.loads, self.log.read_text().splitlines()[4:])))
 
 

@@ -10,7 +10,7 @@ import unittest
 
 from tests.clients import harness
 from tests.consul.agents import LOCAL_CHECKS, Agent, three_nodes
-from tests.consul.registrations import PASSING, eventually, kill_leader, put, register, web_server
+from tests.consul.registrations import PASSING, WAIT_SECONDS, kill_leader, put, register, web_server
 
 
 class Case(unittest.TestCase):
@@ -52,13 +52,17 @@ class Prometheus(Case):
             f"--web.listen-address={self.program.address}",
             "--log.level=warn",
         )
-        eventually(self.targets, {(a, ",metrics,eu,", "passing")})
+        harness.wait_for_value(self.targets, {(a, ",metrics,eu,", "passing")}, WAIT_SECONDS)
         kill_leader(self.cluster, but=self.agent.server)
         self.register("b", Tags=["metrics"])
         put(self.agent, "/v1/agent/check/fail/service:a")
-        eventually(self.targets, {(a, ",metrics,eu,", "critical"), (b, ",metrics,", "passing")})
+        harness.wait_for_value(
+            self.targets,
+            {(a, ",metrics,eu,", "critical"), (b, ",metrics,", "passing")},
+            WAIT_SECONDS,
+        )
         put(self.agent, "/v1/agent/service/deregister/a")
-        eventually(self.targets, {(b, ",metrics,", "passing")})
+        harness.wait_for_value(self.targets, {(b, ",metrics,", "passing")}, WAIT_SECONDS)
 
 
 class Traefik(Case):
@@ -79,13 +83,13 @@ class Traefik(Case):
             "--providers.consulCatalog.exposedByDefault=false",
             "--providers.consulCatalog.watch=true",
         )
-        eventually(self.answers, {"a", "b"})
+        harness.wait_for_value(self.answers, {"a", "b"}, WAIT_SECONDS)
         self.pages["a"].health = 500
-        eventually(self.answers, {"b"})
+        harness.wait_for_value(self.answers, {"b"}, WAIT_SECONDS)
         kill_leader(self.cluster, but=self.agent.server)
         self.assertEqual(self.answers(), {"b"})
         self.pages["a"].health, self.pages["b"].health = 200, 500
-        eventually(self.answers, {"a"})
+        harness.wait_for_value(self.answers, {"a"}, WAIT_SECONDS)
 
 
 if __name__ == "__main__":

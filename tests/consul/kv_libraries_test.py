@@ -10,7 +10,7 @@ import threading
 
 import consul
 from tests.clients import harness
-from tests.consul.kv_support import FailOverCase, main, operation, until
+from tests.consul.kv_support import FailOverCase, main, operation, wait_until
 
 MODULES = os.environ.get("KVORUM_NODE_MODULES", str(harness.ROOT / "build/clients/node_modules"))
 
@@ -24,7 +24,7 @@ def retried(call, *arguments, **options):
         with contextlib.suppress(consul.ConsulException):
             return [call(*arguments, **options)]
 
-    return until(attempt, "a request succeeds")[0]
+    return wait_until(attempt, "a request succeeds")[0]
 
 
 class Libraries(FailOverCase):
@@ -72,7 +72,7 @@ class Libraries(FailOverCase):
                     retried(client.session.destroy, session)
 
         def wait_turns(count):
-            until(lambda: len(turns) >= count or any(each.done() for each in running), "turns")
+            wait_until(lambda: len(turns) >= count or any(each.done() for each in running), "turns")
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             running = [pool.submit(contend, agent) for agent in [self.first, self.second] * 2]

@@ -2,11 +2,14 @@
 
 import base64
 import contextlib
+import functools
 import sys
 import unittest
 
 from tests.clients import harness
 from tests.consul.agents import LOCAL_CHECKS, real_consul, three_nodes
+
+wait_until = functools.partial(harness.wait_until, seconds=120, pause=0.05)
 
 
 def operation(verb, key, value=b"", **fields):
@@ -23,10 +26,6 @@ def entry(agent, key):
     """Empty unless the agent answers with one."""
     reply = agent.get(f"/v1/kv/{key}")
     return reply.json[0] if reply.status == 200 else {}
-
-
-def until(condition, what):
-    return harness.wait_until(condition, what, 120, 0.05)
 
 
 class FailOverCase(unittest.TestCase):
@@ -64,7 +63,7 @@ class FailOverCase(unittest.TestCase):
                 agents = (self.first, self.second)
                 return all(agent.get("/v1/session/list").status == 200 for agent in agents)
 
-        until(served, "both agents answer")
+        wait_until(served, "both agents answer")
 
 
 def main():

@@ -6,7 +6,7 @@ import unittest
 
 from tests.clients import harness
 from tests.consul.agents import Agent, Cluster, one_node
-from tests.consul.kv_support import entry, new_session, operation, until
+from tests.consul.kv_support import entry, new_session, operation, wait_until
 
 # As in docs/reference/consul-kv.md.
 KV_RULES = "~consul/kv/app/* +fetch +fetchall +eval +evalsha +set +hset +del".split()
@@ -197,7 +197,7 @@ class Sessions(OneNode):
         self.agent.put(f"/v1/session/destroy/{first}")
         self.assertEqual(self.holder("lock"), second)
         self.redis.call("DEL", f"consul/session/{second}")
-        until(lambda: not self.holder("lock"), "the lock of a deleted record is released")
+        wait_until(lambda: not self.holder("lock"), "the lock of a deleted record is released")
 
     def test_a_lapsed_session_is_useless_even_before_it_is_ended(self):
         token = self.user(*KV_RULES, *LOCK_RULES)
@@ -206,13 +206,13 @@ class Sessions(OneNode):
         self.redis.call("ACL", "SETUSER", "default", "-hset")
         self.addCleanup(self.redis.call, "ACL", "SETUSER", "default", "+hset")
         self.redis.call("DEL", f"consul/lease/{first}")
-        until(lambda: "keeps its locks" in self.agent.server.whole_log(), "a warning")
+        wait_until(lambda: "keeps its locks" in self.agent.server.whole_log(), "a warning")
         self.assertEqual(self.agent.put(f"/v1/session/renew/{first}").status, 404)
         again = self.agent.put(f"/v1/kv/app/lock?acquire={first}", token=token)
         self.assertIn(b"invalid session", again.body)
         self.assertFalse(self.put(f"app/lock?acquire={second}", token=token))
         self.doCleanups()
-        until(lambda: self.put(f"app/lock?acquire={second}"), "the invalidation is retried")
+        wait_until(lambda: self.put(f"app/lock?acquire={second}"), "the invalidation is retried")
 
     def test_a_check_ends_a_session(self):
         for field, checks, ending in (
@@ -227,7 +227,7 @@ class Sessions(OneNode):
             self.agent.put("/v1/agent/check/warn/alive")
             self.assertTrue(self.put(f"lock?acquire={session}"))
             self.agent.put(f"/v1/agent/check/{ending}/alive")
-            until(lambda: not self.holder("lock"), f"{ending} releases the lock")
+            wait_until(lambda: not self.holder("lock"), f"{ending} releases the lock")
 
     def test_a_session_ends_with_its_node(self):
         self.agent.put("/v1/catalog/register", {"Node": "db", "Address": "127.0.0.1"})
@@ -290,7 +290,9 @@ class Permissions(OneNode):
             session = new_session(agent, TTL="1h", LockDelay="1s")
             self.assertTrue(agent.put(f"/v1/kv/lock?acquire={session}").json)
             redis.call("DEL", f"consul/lease/{session}")
-            until(lambda: redis.call("HGET", "consul/kv/lock", "session") == b"", "the release")
+            wait_until(
+                lambda: redis.call("HGET", "consul/kv/lock", "session") == b"", "the release"
+            )
 
     def test_a_session_is_renewed_while_the_registry_is_not_loaded(self):
         with one_node() as agent:
@@ -303,7 +305,7 @@ class Permissions(OneNode):
                 redis.call("EXPIRE", lease, 1800)
             agent.server.arguments += ["--services.user", "own", "--services.password", "secret"]
             agent.server.restart()
-            until(lambda: agent.put(path).status == 200, "the renewal")
+            wait_until(lambda: agent.put(path).status == 200, "the renewal")
             self.assertEqual(agent.get("/v1/session/list").status, 500, "the copy cannot load")
             self.assertEqual(agent.put(path).json, usual)
             self.assertEqual(agent.put(path, token="other:secret").status, 403)
@@ -322,17 +324,19 @@ class LeaderWithoutThePort(unittest.TestCase):
             port = harness.free_port()
             member = cluster.join(arguments=["--consul.port", str(port)])
             agent = Agent(port, member).wait_ready()
-            until(lambda: agent.get("/v1/session/list").status == 200, "the member has joined")
+            wait_until(lambda: agent.get("/v1/session/list").status == 200, "the member has joined")
             sessions = [new_session(agent, TTL="1h") for _ in range(2)]
             short = new_session(agent, TTL="1s")
-            until(lambda: agent.get(f"/v1/session/info/{short}").json == [], "it expires")
+            wait_until(lambda: agent.get(f"/v1/session/info/{short}").json == [], "it expires")
             for session in sessions:
                 self.assertTrue(agent.put(f"/v1/kv/{session}?acquire={session}").json)
             member.kill()
             leader = cluster.nodes[0]
             leader.call("DEL", f"consul/lease/{sessions[0]}")
             member.start()
-            until(lambda: not leader.call("HGET", f"consul/kv/{sessions[0]}", "session"), "release")
+            wait_until(
+                lambda: not leader.call("HGET", f"consul/kv/{sessions[0]}", "session"), "release"
+            )
             self.assertEqual(entry(agent, sessions[1])["Session"], sessions[1])
 
 

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.clients import harness
 from tests.consul.agents import LOCAL_CHECKS, Agent, one_node
-from tests.consul.kv_support import new_session, until
+from tests.consul.kv_support import new_session, wait_until
 
 
 class Metrics(unittest.TestCase):
@@ -22,7 +22,7 @@ class Metrics(unittest.TestCase):
         return float(dict(line.rsplit(" ", 1) for line in lines)["kvorum_" + name])
 
     def wait_for(self, name, value):
-        until(lambda: self.metric(name) == value, f"{name} is {value}")
+        wait_until(lambda: self.metric(name) == value, f"{name} is {value}")
 
     def test_requests_queries_and_sessions(self):
         names = [f'consul_requests_total{{status="{digit}xx"}}' for digit in range(2, 6)]
@@ -67,8 +67,10 @@ class Metrics(unittest.TestCase):
             self.call("SET", f"services/web/{name}", json.dumps(value))
         self.wait_for("checks_scheduled", 2)
         for result in ("passing", "critical"):
-            until(lambda: self.metric(f'checks_probes_total{{result="{result}"}}') > 0, result)
-        until(lambda: self.metric("checks_probe_seconds_total") > 0.15, "the timeout is counted")
+            wait_until(lambda: self.metric(f'checks_probes_total{{result="{result}"}}') > 0, result)
+        wait_until(
+            lambda: self.metric("checks_probe_seconds_total") > 0.15, "the timeout is counted"
+        )
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ import threading
 
 import psycopg2
 from tests.clients import harness
-from tests.consul.kv_support import FailOverCase, entry, main, until
+from tests.consul.kv_support import FailOverCase, entry, main, wait_until
 
 
 class Database:
@@ -91,15 +91,15 @@ class Patroni(FailOverCase):
             reply = self.second.get("/v1/health/service/pg?tag=primary&passing")
             return reply.status == 200 and [each["Service"]["Port"] for each in reply.json]
 
-        until(lambda: ports() == [database.port], "the registry has the primary")
+        wait_until(lambda: ports() == [database.port], "the registry has the primary")
 
     def test_there_are_never_two_primaries(self):
         harness.require_program("patroni")
         old = self.start("old", self.first)
-        until(lambda: entry(self.first, "service/pg/leader"), "the first server leads")
+        wait_until(lambda: entry(self.first, "service/pg/leader"), "the first server leads")
         self.assertEqual(old.ask("create table t as select 1 as n; select 1"), 1)
         new = self.start("new", self.second)
-        until(lambda: new.ask("select sum(n) from t") == 1, "the replica follows")
+        wait_until(lambda: new.ask("select sum(n) from t") == 1, "the replica follows")
         self.wait_advertised(old)
         stop = threading.Event()
 
@@ -114,16 +114,16 @@ class Patroni(FailOverCase):
         self.fail_over()
         status = entry(self.first, "service/pg/status")
         self.assertEqual(old.ask("insert into t values (2) returning n"), 2)
-        until(lambda: entry(self.first, "service/pg/status") != status, "the primary reports")
+        wait_until(lambda: entry(self.first, "service/pg/status") != status, "the primary reports")
         self.assertEqual(entry(self.second, "service/pg/leader"), lock)
 
         self.cluster.restore()
         self.cluster.make_leader(self.first.server)
         self.first.server.kill()
-        until(new.is_primary, "the replica takes over")
+        wait_until(new.is_primary, "the replica takes over")
         self.assertEqual(new.ask("insert into t values (4); select sum(n) from t"), 7)
         self.cluster.restore()
-        until(lambda: old.ask("select sum(n) from t") == 7, "the old primary follows")
+        wait_until(lambda: old.ask("select sum(n) from t") == 7, "the old primary follows")
         self.wait_advertised(new)
         stop.set()
         observer.result()

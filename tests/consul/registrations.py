@@ -5,8 +5,7 @@ import http.server
 import threading
 import urllib.parse
 
-from tests.clients import harness
-
+WAIT_SECONDS = 90
 PASSING = {"TTL": "10m", "Status": "passing"}
 REGISTER = "/v1/agent/service/register"
 
@@ -28,14 +27,6 @@ def register(agent, name, service_id, token=None, **fields):
 def ids(reply):
     """Of a reply of /v1/health/service."""
     return [entry["Service"]["ID"] for entry in reply.json]
-
-
-def eventually(read, wanted):
-    def matches():
-        with contextlib.suppress(OSError):
-            return read() == wanted
-
-    harness.wait_until(matches, f"{read.__name__} gives {wanted}", seconds=90, pause=0.1)
 
 
 def kill_leader(cluster, but):

@@ -8,7 +8,7 @@ import unittest
 
 from tests.clients import harness
 from tests.consul.agents import LOCAL_CHECKS, three_nodes
-from tests.consul.registrations import eventually, kill_leader, web_server
+from tests.consul.registrations import WAIT_SECONDS, kill_leader, web_server
 
 try:
     import consul
@@ -51,7 +51,7 @@ class Failover(unittest.TestCase):
         self.assertEqual(passing(third, tag="x"), ["a"])
         second.agent.service.register("web", "b", port=81, check=probe)
         third.catalog.register("n", "127.0.0.2", service={"Service": "db", "Port": 5432})
-        eventually(lambda: passing(first), ["a", "b"])
+        harness.wait_for_value(lambda: passing(first), ["a", "b"], WAIT_SECONDS)
         db_index, [db] = first.catalog.service("db")
         self.assertEqual((db["Address"], db["ServicePort"]), ("127.0.0.2", 5432))
 
@@ -81,10 +81,10 @@ class Failover(unittest.TestCase):
 
         with three_nodes("--server.request_timeout_ms", "600000") as (cluster, agents):
             agent = agents[cluster.nodes[0]]
-            eventually(status, 404)
+            harness.wait_for_value(status, 404, WAIT_SECONDS)
             for node in cluster.nodes[1:]:
                 node.kill()
-            eventually(status, 500)
+            harness.wait_for_value(status, 500, WAIT_SECONDS)
             self.assertEqual(agent.get("/v1/kv/lock?stale").status, 404)
 
 

@@ -7,8 +7,9 @@ import json
 import sys
 import unittest
 
+from tests.clients import harness
 from tests.consul.agents import one_node, real_consul, three_nodes
-from tests.consul.registrations import PASSING, REGISTER, eventually, ids, put, quote, register
+from tests.consul.registrations import PASSING, REGISTER, WAIT_SECONDS, ids, put, quote, register
 
 REAL = "--real-consul" in sys.argv
 WEB = "/v1/health/service/web"
@@ -149,7 +150,11 @@ class OnlyInKvorum(unittest.TestCase):
                 body = {"Name": name, "Node": "n", **dict.fromkeys(lists, ["c"])}
                 put(agent, "/v1/session/create", body)
             redis.call("SET", "services/_health/_nodes/n/serfHealth", "critical")
-            eventually(lambda: [s["Name"] for s in agent.get("/v1/session/list").json], ["both"])
+            harness.wait_for_value(
+                lambda: [s["Name"] for s in agent.get("/v1/session/list").json],
+                ["both"],
+                WAIT_SECONDS,
+            )
 
     def test_a_user_who_may_not_renew_can_register_again(self):
         with one_node() as agent, agent.server.client() as redis:
@@ -165,7 +170,7 @@ class OnlyInKvorum(unittest.TestCase):
             self.assertEqual(ids(agent.get(WEB)), ["a"])
             for node in agents.keys() - {survivor}:
                 node.kill()
-            eventually(lambda: agent.get("/v1/status/leader").json, "")
+            harness.wait_for_value(lambda: agent.get("/v1/status/leader").json, "", WAIT_SECONDS)
             self.assertEqual(ids(agent.get(WEB + "?cached")), ["a"])
 
 

@@ -5,8 +5,9 @@ import concurrent.futures
 import json
 import unittest
 
+from tests.clients import harness
 from tests.consul.agents import one_node
-from tests.consul.registrations import PASSING, REGISTER, eventually, ids, put, quote, register
+from tests.consul.registrations import PASSING, REGISTER, WAIT_SECONDS, ids, put, quote, register
 
 WEB = "/v1/health/service/web"
 SERVERS = {"consul": []}
@@ -61,7 +62,7 @@ class Registering(Case):
     def test_a_check_fails_after_its_newest_ttl(self):
         register(self.agent, "web", "a", Check=PASSING)
         register(self.agent, "web", "a", Check={"TTL": "50ms"})
-        eventually(self.states, {"service:a": "critical"})
+        harness.wait_for_value(self.states, {"service:a": "critical"}, WAIT_SECONDS)
 
     def test_an_id_takes_its_states_to_a_new_name(self):
         register(self.agent, "old", "a", Check=PASSING)
@@ -288,7 +289,7 @@ class RestrictedUsers(Case):
         for name in ("service:db1", "own"):
             self.redis("SET", f"services/_health/web/db1/{name}", "passing")
         put(self.agent, "/v1/agent/check/deregister/own", token=token)
-        eventually(lambda: self.agent.get(path).json, [])
+        harness.wait_for_value(lambda: self.agent.get(path).json, [], WAIT_SECONDS)
 
     def test_a_partly_forbidden_change_writes_nothing(self):
         register(self.agent, "old", "a", Check=PASSING)

@@ -10,7 +10,7 @@ import unittest
 
 from tests.clients import harness
 from tests.consul.agents import one_node
-from tests.consul.kv_support import entry, new_session, operation, until
+from tests.consul.kv_support import entry, new_session, operation, wait_until
 
 MIB = 1 << 20
 NO_ROOM = b"does not fit into server.max_pending_bytes"
@@ -98,7 +98,7 @@ class Sizes(unittest.TestCase):
         self.register("web", 200, checks=[{"ttl_ms": 9}] * 500)
         self.assert_refused(self.agent.get("/v1/health/state/any"))
         warning = re.compile(r"refuses a reply of at least (\d+) bytes")
-        until(lambda: warning.search(self.agent.server.log()), "the refusal is logged")
+        wait_until(lambda: warning.search(self.agent.server.log()), "the refusal is logged")
         least = int(warning.search(self.agent.server.log())[1])
         self.limit("100mb")
         self.assertTrue(16 * MIB < least <= len(self.agent.get("/v1/health/state/any").body))
@@ -122,8 +122,8 @@ class Sizes(unittest.TestCase):
             statuses.append(int(raw.recv(12, socket.MSG_WAITALL).split()[1]))
         self.assertEqual((statuses[:2], set(statuses)), ([200, 200], {200, 500}))
         self.assertEqual(self.agent.put("/v1/kv/small", b"1").body, b"true")
-        until(lambda: self.agent.get("/v1/catalog/service/web").status == 200, "they give way")
-        until(lambda: "Consul client 127.0.0.1:" in self.agent.server.log(), "they are logged")
+        wait_until(lambda: self.agent.get("/v1/catalog/service/web").status == 200, "they give way")
+        wait_until(lambda: "Consul client 127.0.0.1:" in self.agent.server.log(), "they are logged")
 
     def test_checks_do_not_multiply_the_names_and_tags_of_an_instance(self):
         self.start("--server.max-pending-bytes", "16mb")

@@ -5,7 +5,7 @@ import sys
 
 from tests.clients import harness
 from tests.consul.agents import Agent, real_consul
-from tests.dns.lookups import Resolver, dns, free_port, serving, wait
+from tests.dns.lookups import Resolver, dns, free_port, serving
 
 META = {"k": "v w`=", "rfc1035-x": "raw"}
 NODES = {"n1": "192.0.2.1", "N2.x": "2001:db8::1", "h": "ext.example.com", "ill": "192.0.2.4"}
@@ -85,7 +85,11 @@ def main():
     with real_consul(dns_port=theirs.port) as consul, node as (server, _, ours):
         for agent, resolver in ((consul, theirs), (Agent(port, server).wait_ready(), ours)):
             register(agent)
-            wait(lambda r=resolver: len(r.outcome("many.service.consul")) == 99, "the instances")
+            harness.wait_until(
+                lambda r=resolver: len(r.outcome("many.service.consul")) == 99,
+                "the instances",
+                pause=0.01,
+            )
         for name, kind in QUESTIONS:
             mine, wanted = (summary(each.ask(name, kind, payload=4096)) for each in (ours, theirs))
             checks.equal(f"{name} {kind}", mine, wanted)

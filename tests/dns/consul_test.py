@@ -19,7 +19,6 @@ from tests.dns.lookups import (
     serving,
     serving_cluster,
     texts,
-    wait,
 )
 
 HAPROXY_CONFIGURATION = """global
@@ -63,7 +62,11 @@ class BothPorts(unittest.TestCase):
         self.client.pipeline(
             [("SET", f"services/web/{n}", f"127.0.1.{n + 1}:80") for n in range(count)]
         )
-        wait(lambda: len(self.resolver.outcome("web.service.consul")) == count, "the instances")
+        harness.wait_until(
+            lambda: len(self.resolver.outcome("web.service.consul")) == count,
+            "the instances",
+            pause=0.01,
+        )
 
     def mirrors(self):
         clients = self.client.call("CLIENT", "LIST").decode()
@@ -139,13 +142,19 @@ class Names(BothPorts):
             self.expect(name, ["192.0.2.1"])
         self.expect(f"a.web.{domain}", [], "AAAA")
         self.client.call("SET", f"dns.long.{domain}/TXT", "x" * 600)
-        wait(lambda: self.resolver.ask(f"long.{domain}", "TXT").flags & dns.flags.TC, "truncation")
+        harness.wait_until(
+            lambda: self.resolver.ask(f"long.{domain}", "TXT").flags & dns.flags.TC,
+            "truncation",
+            pause=0.01,
+        )
         self.expect("db.service.consul", ["192.0.2.5", "pg.example."])
         zone = dns.zone.from_xfr(dns.query.xfr(HOST, domain, port=self.resolver.port))
         self.assertEqual(texts(zone["a.web"]), ["192.0.2.1"])
         self.assertEqual(self.resolver.serial(domain), zone.get_soa().serial)
         self.client.call("PEXPIRE", "services/web/a", 100)
-        wait(lambda: not self.client.call("EXISTS", "services/web/a"), "the expiry")
+        harness.wait_until(
+            lambda: not self.client.call("EXISTS", "services/web/a"), "the expiry", pause=0.01
+        )
         self.assertIn(self.resolver.outcome("web.service.consul"), ("NXDOMAIN", []))
 
 
@@ -169,7 +178,7 @@ class Sizes(BothPorts):
                     return sum(each.startswith("127.0.1.") for each in used) >= count
 
             with program(folder / "haproxy.log", HAPROXY, "-db", "-f", file):
-                wait(has_found, f"HAProxy uses {count} instances")
+                harness.wait_until(has_found, f"HAProxy uses {count} instances", pause=0.01)
 
     def test_only_trusted_clients_get_large_datagrams(self):
         self.start("--dns.trusted-networks", "127.0.0.0/24")
@@ -266,7 +275,11 @@ class Sharing(BothPorts):
                 self.expect(f"web.{DOMAIN}", ["192.0.2.1"])
                 self.client.call("ACL", "SETUSER", "default", *denial)
                 self.client.call("SET", "services/web/a", "192.0.2.2:80", "KEEPTTL")
-                wait(lambda: self.is_failing() and OWN_COPY in self.server.log(), "DNS fails")
+                harness.wait_until(
+                    lambda: self.is_failing() and OWN_COPY in self.server.log(),
+                    "DNS fails",
+                    pause=0.01,
+                )
                 self.check_consul_port()
                 self.client.call("ACL", "SETUSER", "default", "allkeys", "+@all")
                 self.expect(f"web.{DOMAIN}", ["192.0.2.2"])

@@ -10,7 +10,7 @@ import urllib.request
 from tests.clients import harness
 from tests.dns import lookups
 from tests.dns.dns_test import ONE, TWO, ZONE, OneNode, addresses
-from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts, wait
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts
 
 SECRET = base64.b64encode(b"a secret of thirty-two bytes....").decode()
 
@@ -233,7 +233,9 @@ class Signed(OneNode):
         self.assertEqual(self.resolver.outcome(ZONE, "AXFR"), "REFUSED")
         self.assertIn("BADSIG", self.dig("-y", "hmac-sha256:transfer:YWJj", ZONE, "AXFR"))
         self.assertIn("BADKEY", self.dig("-y", f"hmac-sha256:other:{SECRET}", ZONE, "AXFR"))
-        wait(lambda: "refused the secondary" in self.server.log(), "a warning")
+        harness.wait_until(
+            lambda: "refused the secondary" in self.server.log(), "a warning", pause=0.01
+        )
         self.write("SADD", f"dns.many.{ZONE}/A", *addresses(3000))
         self.assertEqual(sum(map(len, self.transferred(ZONE))), 3004)
 

@@ -11,7 +11,7 @@ import time
 import unittest
 
 from tests.clients import harness
-from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, serving_cluster, texts, wait
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, serving_cluster, texts
 
 ZONE = "example.com"
 ONE, TWO, THREE = "192.0.2.1", "192.0.2.2", "192.0.2.3"
@@ -197,16 +197,22 @@ class Services(OneNode):
             self.assertTrue(3000 < ttl <= (left_ms + 2) / 1000, (ttl, left_ms))  # both clocks round
             return ttl < 3600
 
-        wait(counted_down, "the TTL decreases")
+        harness.wait_until(counted_down, "the TTL decreases", pause=0.01)
 
     def test_an_expired_instance_is_missing_from_the_next_answer(self):
         self.write("HSET", "services/web", "a", ONE, "b", TWO)
         self.write("SET", "services/web/c", THREE, "PX", 200)
         self.resolver.ask(f"web.{DOMAIN}")
-        wait(lambda: not self.client.call("EXISTS", "services/web/c"), "the key expires")
+        harness.wait_until(
+            lambda: not self.client.call("EXISTS", "services/web/c"), "the key expires", pause=0.01
+        )
         self.assertEqual(texts(self.resolver.ask(f"web.{DOMAIN}").answer), [ONE, TWO])
         self.write("HPEXPIRE", "services/web", 200, "FIELDS", 1, "b")
-        wait(lambda: not self.client.call("HEXISTS", "services/web", "b"), "the field expires")
+        harness.wait_until(
+            lambda: not self.client.call("HEXISTS", "services/web", "b"),
+            "the field expires",
+            pause=0.01,
+        )
         self.assertEqual(texts(self.resolver.ask(f"web.{DOMAIN}").answer), [ONE])
 
     def test_a_renewed_instance_outlives_its_first_deadline_without_a_new_serial(self):
@@ -216,7 +222,9 @@ class Services(OneNode):
             if self.client.call("RENEW", "services/web/a", ONE, HOUR_MS):
                 break
         self.client.call("SET", "timer", "", "PX", life_ms)
-        wait(lambda: not self.client.call("EXISTS", "timer"), "the first deadline passes")
+        harness.wait_until(
+            lambda: not self.client.call("EXISTS", "timer"), "the first deadline passes", pause=0.01
+        )
         self.expect(f"web.{DOMAIN}", "A", [ONE])
         self.assertGreater(self.resolver.ask(f"web.{DOMAIN}").answer[0].ttl, 3000)
         self.assertEqual(self.resolver.serial(DOMAIN), serial)
@@ -308,7 +316,7 @@ class Transfers(OneNode):
             self.assertEqual(message.opcode(), dns.opcode.NOTIFY)
             return str(message.question[0]) == "new.test. IN SOA"
 
-        wait(notified, "a NOTIFY for the new zone arrives")
+        harness.wait_until(notified, "a NOTIFY for the new zone arrives", pause=0.01)
         newest = self.client.call("FETCH", self.marker_key)[0]
         self.assertEqual(self.resolver.serial("new.test"), int(newest.split(b"-")[0]))
 
@@ -454,7 +462,9 @@ class Access(unittest.TestCase):
             with server.restart().client() as client:
                 client.call("SET", "services/web/a", ONE)
                 resolver.wait("web.internal", "A", "SERVFAIL")
-                wait(lambda: "until dns.user 'dns' may read" in server.log(), "a warning")
+                harness.wait_until(
+                    lambda: "until dns.user 'dns' may read" in server.log(), "a warning", pause=0.01
+                )
                 rules = "on >secret %R~dns.* %R~services/* &* +client +fetch +fetchall +psubscribe"
                 client.call("ACL", "SETUSER", "dns", *rules.split())
                 resolver.wait("web.internal", "A", [ONE])

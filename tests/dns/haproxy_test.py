@@ -11,7 +11,7 @@ import sys
 import threading
 
 from tests.clients import harness
-from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, program, serving, wait
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, program, serving
 
 HAPROXY = "/usr/sbin/haproxy"
 CONFIGURATION = """global
@@ -81,7 +81,9 @@ class Traffic(threading.Thread):
 
     def wait_for_more(self):
         count = len(self.results) + 20
-        wait(lambda: len(self.results) >= count, "more requests are answered")
+        harness.wait_until(
+            lambda: len(self.results) >= count, "more requests are answered", pause=0.01
+        )
 
 
 def addresses_in_use(folder):
@@ -94,9 +96,11 @@ def addresses_in_use(folder):
 
 
 def replace(old, new, removal, client, traffic, folder):
-    wait(lambda: new.key in traffic.results, f"{new.key} gets requests")
+    harness.wait_until(lambda: new.key in traffic.results, f"{new.key} gets requests", pause=0.01)
     client.call(removal[0], old.key, *removal[1:])
-    wait(lambda: addresses_in_use(folder) == {new.address}, f"HAProxy drops {old.key}")
+    harness.wait_until(
+        lambda: addresses_in_use(folder) == {new.address}, f"HAProxy drops {old.key}", pause=0.01
+    )
     traffic.wait_for_more()
     old.shutdown()
     old.server_close()
@@ -115,7 +119,9 @@ def main():
             )
         )
         with program(folder / "haproxy.log", HAPROXY, "-db", "-f", folder / "haproxy.cfg"):
-            wait(lambda: fetch(port) == old.key, "HAProxy finds the first instance")
+            harness.wait_until(
+                lambda: fetch(port) == old.key, "HAProxy finds the first instance", pause=0.01
+            )
             traffic = Traffic(port)
             traffic.start()
             for number, removal in enumerate([["DEL"], ["PEXPIRE", 200], ["DEL"]], 2):

@@ -6,7 +6,7 @@ import unittest
 import urllib.request
 
 from tests.clients import harness
-from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, wait
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving
 
 SECRET = "c2VjcmV0IG9mIHRoZSB0ZXN0cw=="
 QUERY = dns.message.make_query("long.test", "TXT", payload=4096)
@@ -18,7 +18,9 @@ class Limits(unittest.TestCase):
         node = serving("--http.port", str(self.http), *flags)
         self.server, client, self.resolver = self.enterContext(node)
         client.call("SET", "dns.long.test/TXT", "x" * 3900)  # counts as 16 answers
-        wait(lambda: self.resolver.ask("long.test", "TXT", tcp=True).answer, "the record")
+        harness.wait_until(
+            lambda: self.resolver.ask("long.test", "TXT", tcp=True).answer, "the record", pause=0.01
+        )
 
     def metric(self, name):
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -51,7 +53,11 @@ class Limits(unittest.TestCase):
         client = self.enterContext(self.server.client())
         client.call("SET", "dns.big.test/SOA", "@ @ 0 60 5 86400 1")
         client.pipeline([("SET", f"dns.{n}.big.test/TXT", "x" * 3900) for n in range(1000)])
-        wait(lambda: self.resolver.ask("999.big.test", "TXT", tcp=True).answer, "the records")
+        harness.wait_until(
+            lambda: self.resolver.ask("999.big.test", "TXT", tcp=True).answer,
+            "the records",
+            pause=0.01,
+        )
 
         def transfer():
             keys = {dns.name.from_text("key"): dns.tsig.Key("key", SECRET)}
@@ -61,7 +67,9 @@ class Limits(unittest.TestCase):
         self.assertEqual(transfer(), 1003)
         client.call("CONFIG", "SET", "maxmemory-clients", "4mb")
         self.assertRaisesRegex(dns.xfr.TransferError, "SERVFAIL", transfer)
-        wait(lambda: "the DNS port refuses a reply" in self.server.log(), "a warning")
+        harness.wait_until(
+            lambda: "the DNS port refuses a reply" in self.server.log(), "a warning", pause=0.01
+        )
 
     def test_only_unsigned_queries_of_other_networks_are_limited(self):
         flags = ["--dns.rate-limit", "5", "--dns.trusted-networks", "127.0.0.0/24"]
@@ -73,9 +81,15 @@ class Limits(unittest.TestCase):
         self.assertEqual(self.metric("limited_total"), 0)
         signed.use_tsig(dns.tsig.Key("key", b"wrong"))
         self.send(50, "127.0.9.1", signed, answered=False)
-        wait(lambda: self.metric('dropped_total{reason="rate_limit"}') >= 10, "drops")
+        harness.wait_until(
+            lambda: self.metric('dropped_total{reason="rate_limit"}') >= 10, "drops", pause=0.01
+        )
         self.assertGreater(self.metric("limited_total"), 18)
-        wait(lambda: "dns.rate_limit, most recently to 127.0.9.1" in self.server.log(), "the log")
+        harness.wait_until(
+            lambda: "dns.rate_limit, most recently to 127.0.9.1" in self.server.log(),
+            "the log",
+            pause=0.01,
+        )
 
     def test_queries_that_the_kernel_drops_are_counted(self):
         self.start()
@@ -83,8 +97,12 @@ class Limits(unittest.TestCase):
         self.send(10_000, answered=False)
         self.server.resume()
         names = 'dropped_total{reason="overload"}', 'requests_total{transport="udp"}'
-        wait(lambda: sum(map(self.metric, names)) == 10_000, "every query is counted")
-        wait(lambda: "faster than it could answer" in self.server.log(), "the log")
+        harness.wait_until(
+            lambda: sum(map(self.metric, names)) == 10_000, "every query is counted", pause=0.01
+        )
+        harness.wait_until(
+            lambda: "faster than it could answer" in self.server.log(), "the log", pause=0.01
+        )
 
 
 if __name__ == "__main__":

@@ -66,7 +66,9 @@ class Resolver:
     def wait(self, name, kind, wanted):
         wanted = wanted if isinstance(wanted, str) else sorted(wanted)
         try:
-            wait(lambda: self.outcome(name, kind) == wanted, f"{name} {kind} is {wanted}")
+            harness.wait_until(
+                lambda: self.outcome(name, kind) == wanted, f"{name} {kind} is {wanted}", pause=0.01
+            )
         except TimeoutError as error:
             raise TimeoutError(f"{error}, but {self.outcome(name, kind)}") from None
 
@@ -75,10 +77,6 @@ class Resolver:
 
     def serial(self, zone):
         return self.ask(zone, "SOA", tcp=True).answer[0][0].serial
-
-
-def wait(condition, what):
-    return harness.wait_until(condition, what, WAIT_SECONDS, 0.01)
 
 
 @contextlib.contextmanager

@@ -3,13 +3,14 @@ The tests of earlier releases load this file too (cluster/releases/differences.p
 
 import subprocess
 
-from tests.dns import lookups
+from tests.clients import harness
 
 
 def wait_for_reload(secondary):
     """Call this after the new process has answered. Returns when the old one no longer listens."""
     listeners = ["ss", "--listening", "--udp", "--processes", f"sport = :{secondary.port}"]
-    lookups.wait(
+    harness.wait_until(
         lambda: subprocess.check_output(listeners).count(b'"nsd: server') == 1,
         "NSD has one server process",
+        pause=0.01,
     )

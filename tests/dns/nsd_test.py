@@ -38,7 +38,7 @@ class Secondary(lookups.Resolver):
             with contextlib.suppress(ConnectionError, EOFError):
                 return lookups.Resolver.ask(self, *question, **options)
 
-        return lookups.wait(reply, "NSD answers")
+        return harness.wait_until(reply, "NSD answers", pause=0.01)
 
 
 def transfer_sizes(log):
@@ -56,7 +56,7 @@ def follow_records(checks, client, primary, secondary, log):
     secondary.wait("any.example.com", "MX", ["10 host-2.example.com."])
     wait_for_reload(secondary)
     checks.equal("the serials agree", *(r.serial("example.com") for r in (secondary, primary)))
-    lookups.wait(lambda: len(transfer_sizes(log)) >= 4, "NSD logs four transfers")
+    harness.wait_until(lambda: len(transfer_sizes(log)) >= 4, "NSD logs four transfers", pause=0.01)
     full, *later = transfer_sizes(log)
     checks.that("later transfers are incremental", max(later) * 5 < full, (full, later))
 
@@ -125,15 +125,21 @@ def lead_back(server, primary, secondary):
     (folder / "zone").write_text(STALE_ZONE.format(name="example.com", serial=serial))
     zone = ZONE.format(name="example.com", host=HOST, port=primary.port) + "  zonefile: zone\n"
     with lookups.program(folder / "log", *lookups.nsd_command(folder, secondary.port, zone)):
-        lookups.wait(lambda: secondary.outcome("example.com", "NS") == ["localhost."], "NSD")
+        harness.wait_until(
+            lambda: secondary.outcome("example.com", "NS") == ["localhost."], "NSD", pause=0.01
+        )
         server.restart()
         secondary.wait("host-2.example.com", "A", ["10.0.2.9"])
-        lookups.wait(lambda: "from before a recovery" in server.log(), "a warning")
+        harness.wait_until(
+            lambda: "from before a recovery" in server.log(), "a warning", pause=0.01
+        )
         with server.client() as client:
             client.call("SET", "dns.host-2.example.com/A", "10.0.3.1")
         secondary.wait("host-2.example.com", "A", ["10.0.3.1"])
-        lookups.wait(
-            lambda: secondary.serial("example.com") == primary.serial("example.com"), "our serial"
+        harness.wait_until(
+            lambda: secondary.serial("example.com") == primary.serial("example.com"),
+            "our serial",
+            pause=0.01,
         )
 
 

@@ -5,10 +5,11 @@ import json
 import random
 import unittest
 
+from tests.clients import harness
 from tests.dns import lookups
 from tests.dns.discovery_test import WithHttp
 from tests.dns.dns_test import HOUR_MS, ONE, THREE, TWO
-from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts, wait
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, texts
 
 WEB, PORTS = f"web.{DOMAIN}", f"_web._tcp.{DOMAIN}"
 REVERSE_ZONE = "10.in-addr.arpa"
@@ -107,7 +108,7 @@ class Instances(WithSecondary):
         self.assertIn(self.ttl(WEB), range(400, 600))
         self.assertIn(f"web 0 A {ONE}", self.transfer(dns.zone.Zone(DOMAIN)))
         self.client.call("RENEW", state, "passing", HOUR_MS)
-        wait(lambda: self.ttl(WEB) > 600, "the renewal shows")
+        harness.wait_until(lambda: self.ttl(WEB) > 600, "the renewal shows", pause=0.01)
 
     def test_nothing_is_served_after_its_deadline(self):
         values = {"services/web/a": instance(ONE, checks=HEARTBEAT)}

@@ -12,7 +12,7 @@ import unittest
 from unittest import mock
 
 from tests.clients import harness
-from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, serving_cluster, wait
+from tests.dns.lookups import DOMAIN, HOST, WAIT_SECONDS, dns, serving, serving_cluster
 
 try:
     from certbot_dns_rfc2136._internal.dns_rfc2136 import Authenticator
@@ -199,7 +199,9 @@ class Permissions(Case):
             for step in (add("_acme.a"), ("delete", "_acme.a")):
                 self.update(step, code="REFUSED")
             self.update(("absent", "host"), add("HOST"), add("a.b.dhcp"), add("_acme.a", "TXT"))
-            wait(lambda: "is not in dns.update_names" in server.log(), "the log")
+            harness.wait_until(
+                lambda: "is not in dns.update_names" in server.log(), "the log", pause=0.01
+            )
 
     def test_a_user_that_lacks_a_permission_writes_nothing(self):
         rules = "-@all +client|consistency +fetch +fetchall +pttl +hpttl +psubscribe resetkeys"
@@ -210,7 +212,9 @@ class Permissions(Case):
                 self.update(add("a"), code="SERVFAIL")
             client.call("ACL", "SETUSER", "default", *rules.split())
             self.update(("absent", "a"), add("a"))
-            wait(lambda: "dns.user lacks a permission" in server.log(), "the log")
+            harness.wait_until(
+                lambda: "dns.user lacks a permission" in server.log(), "the log", pause=0.01
+            )
 
 
 class ThreeNodes(Case):
@@ -273,7 +277,9 @@ class ThreeNodes(Case):
         for i in range(10):
             self.cluster.nodes[0].call("APPEND", f"dns.s.{ZONE}/TXT", f"\n{i}")
         list(writers)
-        wait(lambda: len(self.resolver.outcome(f"s.{ZONE}", "TXT")) == 40, "all records")
+        harness.wait_until(
+            lambda: len(self.resolver.outcome(f"s.{ZONE}", "TXT")) == 40, "all records", pause=0.01
+        )
 
     def test_a_new_key_in_another_spelling_conflicts(self):
         with self.cluster.wait_leader().client() as client:
@@ -290,7 +296,9 @@ class ThreeNodes(Case):
             for i in range(30):
                 steps = ("present", "i", "TXT", str(i)), ("replace", "i", 0, "TXT", str(i + 1))
                 packet = message(*steps).to_wire()
-                codes = wait(lambda: {send_bytes(resolver, packet)} - {"SERVFAIL"}, "an outcome")
+                codes = harness.wait_until(
+                    lambda: {send_bytes(resolver, packet)} - {"SERVFAIL"}, "an outcome", pause=0.01
+                )
                 if codes == {"NOERROR"}:
                     won.append(i)
 
@@ -298,7 +306,7 @@ class ThreeNodes(Case):
         self.update(add("i", "TXT", "0"))
         others = [resolver for node, resolver in self.resolvers.items() if node is not leader]
         counters = self.pool.map(count, others)
-        wait(lambda: len(won) > 3, "the first steps")
+        harness.wait_until(lambda: len(won) > 3, "the first steps", pause=0.01)
         leader.kill()
         list(counters)
         self.assertEqual(sorted(won), list(range(30)))
@@ -317,7 +325,11 @@ class ThreeNodes(Case):
             self.assertEqual(udp.recv(512)[3], dns.rcode.SERVFAIL)
         self.assertIn("faster than it could answer", self.cluster.up()[0].whole_log())
         self.cluster.restart_dead()
-        wait(lambda: send_bytes(self.resolver, packet) == "NOERROR", "the update succeeds")
+        harness.wait_until(
+            lambda: send_bytes(self.resolver, packet) == "NOERROR",
+            "the update succeeds",
+            pause=0.01,
+        )
         self.serves("q", "A", [ONE])
 
 

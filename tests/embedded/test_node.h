@@ -13,20 +13,12 @@
 #include <mutex>
 #include <thread>
 
+#include "tests/base/eventually.h"
 #include "tests/base/scratch.h"
 
 namespace kvorum::test {
 
 inline constexpr std::chrono::seconds kPatience{60};
-
-inline bool eventually(const std::function<bool()>& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
-  }
-  return true;
-}
 
 // Runs `work(0)`, `work(1)`, ... at the same time, and waits for them.
 inline void in_threads(size_t count, const std::function<void(size_t)>& work) {

@@ -8,9 +8,9 @@ from tests.http.monitoring import (
     WAIT_SECONDS,
     adapt,
     empty_cluster,
-    eventually,
     join_three,
     program,
+    wait_until,
 )
 
 HAPROXY = "/usr/sbin/haproxy"
@@ -50,14 +50,14 @@ def check_closed(client, what):
 
 
 def check_routes(cluster, when, leader_port, ready_port):
-    eventually(
-        f"{when}, one port leads only to the leader",
+    wait_until(
         lambda: reached(leader_port) == {cluster.wait_leader(seconds=WAIT_SECONDS).id},
+        f"{when}, one port leads only to the leader",
     )
     running = {node.id for node in cluster.up()}
-    eventually("the other leads to all running nodes", lambda: reached(ready_port) == running)
-    eventually("a write succeeds", lambda: call(leader_port, "SET", "key", when) == "OK")
-    eventually("it can be read", lambda: call(ready_port, "GET", "key") == when.encode())
+    wait_until(lambda: reached(ready_port) == running, "the other leads to all running nodes")
+    wait_until(lambda: call(leader_port, "SET", "key", when) == "OK", "a write succeeds")
+    wait_until(lambda: call(ready_port, "GET", "key") == when.encode(), "it can be read")
 
 
 def main():
@@ -89,9 +89,9 @@ def main():
                 if node is not survivor:
                     node.kill()
             check_closed(client, "clients leave a leader without a majority")
-            eventually(
-                "a leader without a majority gets no clients",
+            wait_until(
                 lambda: all(is_turned_away(port) for port in ports * 3),
+                "a leader without a majority gets no clients",
             )
 
 

@@ -2,6 +2,7 @@
 program that runs next to them."""
 
 import contextlib
+import functools
 import subprocess
 import urllib.request
 
@@ -10,6 +11,9 @@ from tests.cluster.nodes import Cluster
 
 SHIPPED = harness.ROOT / "tools/monitoring"
 WAIT_SECONDS = 90
+wait_until = functools.partial(
+    harness.wait_until, seconds=WAIT_SECONDS, pause=0.1, ignore=(OSError, harness.ReplyError)
+)
 
 
 def join_three(cluster, *arguments):
@@ -48,16 +52,3 @@ def get(port, path):
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with opener.open(f"http://127.0.0.1:{port}{path}", timeout=WAIT_SECONDS) as response:
         return response.read().decode()
-
-
-def eventually(what, condition):
-    """Waits for a condition. A failed connection or an error reply counts as "not yet"."""
-
-    def holds():
-        try:
-            return condition()
-        except (OSError, harness.ReplyError):
-            return False
-
-    harness.wait_until(holds, what, WAIT_SECONDS, 0.1)
-    print(f"ok   {what}", flush=True)

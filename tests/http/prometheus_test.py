@@ -13,10 +13,10 @@ from tests.http.monitoring import (
     SHIPPED,
     adapt,
     empty_cluster,
-    eventually,
     get,
     join_three,
     program,
+    wait_until,
 )
 
 RULE_TESTS = harness.ROOT / "tests/http/alerts_test.yml"
@@ -73,11 +73,11 @@ def query(port, expression):
 def check_queries(port):
     selectors = re.findall(r"kvorum_\w+(?:\{.*?\})?", (SHIPPED / "alerts.yml").read_text())
     for selector in sorted(set(selectors)):
-        eventually(f"{selector} exists", lambda: query(port, selector))
+        wait_until(lambda: query(port, selector), f"{selector} exists")
     for panel in json.loads((SHIPPED / "grafana.json").read_text())["panels"]:
         for target in panel["targets"]:
             filled = target["expr"].replace("$cluster", "main").replace("$__rate_interval", "1m")
-            eventually(f"the panel '{panel['title']}' has data", lambda: query(port, filled))
+            wait_until(lambda: query(port, filled), f"the panel '{panel['title']}' has data")
 
 
 def check_alerts(port, cluster, targets):
@@ -86,16 +86,16 @@ def check_alerts(port, cluster, targets):
         return {labels[label] for labels in found}
 
     everyone = set(targets.values())
-    eventually("the certificate is reported", lambda: firing("CertificateExpires") == everyone)
+    wait_until(lambda: firing("CertificateExpires") == everyone, "the certificate is reported")
     leader = cluster.wait_leader()
     leader.kill()
-    eventually("the dead node is reported", lambda: firing("NodeDown") == {targets[leader]})
+    wait_until(lambda: firing("NodeDown") == {targets[leader]}, "the dead node is reported")
     cluster.follower().kill()
-    eventually("the lost majority is reported", lambda: firing("NoLeader", "cluster") == {"main"})
+    wait_until(lambda: firing("NoLeader", "cluster") == {"main"}, "the lost majority is reported")
     for node in cluster.nodes:
         if not node.running():
             node.launch()
-    eventually("both alerts end", lambda: not firing("NodeDown") | firing("NoLeader", "cluster"))
+    wait_until(lambda: not firing("NodeDown") | firing("NoLeader", "cluster"), "both alerts end")
 
 
 def main():
@@ -115,7 +115,7 @@ def main():
                     client.pipeline([("GET", "key"), ("AUTH", "nobody", "wrong")])
                 node.call("RAFT", "ARCHIVE", "REPORT", "auto", "none", 0, 0)
                 promtool(checks, "check", "metrics", text=get(http_port, "/metrics"))
-            eventually("three nodes are ready", lambda: len(query(port, "kvorum_ready == 1")) == 3)
+            wait_until(lambda: len(query(port, "kvorum_ready == 1")) == 3, "three nodes are ready")
             replica = cluster.join(replica=True, arguments=tls)
             check_queries(port)
             cluster.forget(replica)

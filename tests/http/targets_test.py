@@ -5,7 +5,7 @@ import pathlib
 import tempfile
 
 from tests.clients import harness
-from tests.http.monitoring import WAIT_SECONDS, eventually, get, program
+from tests.http.monitoring import WAIT_SECONDS, get, program, wait_until
 
 CONFIGURATION = """
 scrape_configs:
@@ -53,13 +53,13 @@ def main():
         redis.call("SET", "services/web/a", address)
         redis.call("HSET", "services/db", "b", address, b"\xff", address)
         with prometheus(pathlib.Path(folder), port, address):
-            eventually("both are scraped", lambda: targets(port) == {"web/a": "up", "db/b": "up"})
+            wait_until(lambda: targets(port) == {"web/a": "up", "db/b": "up"}, "both are scraped")
             redis.call("PEXPIRE", "services/web/a", 1)
             redis.call("SET", "services/web/c", address)
-            eventually("one is replaced", lambda: set(targets(port)) == {"web/c", "db/b"})
+            wait_until(lambda: set(targets(port)) == {"web/c", "db/b"}, "one is replaced")
             value = json.dumps({"host": address, "tags": ["canary"], "meta": {"a-b": "c", "é": ""}})
             redis.call("MSET", "services/web/c", value, "services/_health/web/c/_maintenance", "")
-            eventually("one is dropped by its labels", lambda: set(targets(port)) == {"db/b"})
+            wait_until(lambda: set(targets(port)) == {"db/b"}, "one is dropped by its labels")
 
 
 if __name__ == "__main__":

@@ -14,10 +14,6 @@ from tests.clients import harness
 WAIT_SECONDS = 60
 
 
-def wait_until(condition, what):
-    return harness.wait_until(condition, what, WAIT_SECONDS, 0.02)
-
-
 def call(node, *command):
     with harness.Client(node.port, timeout=WAIT_SECONDS) as client:
         return client.call(*command)
@@ -49,7 +45,9 @@ class Archiver:
         return pathlib.Path(self.file.name).read_text()
 
     def wait_for(self, text, times=1):
-        wait_until(lambda: self.output().count(text) >= times, f"the archiver says '{text}'")
+        harness.wait_until(
+            lambda: self.output().count(text) >= times, f"the archiver says '{text}'", pause=0.02
+        )
         return self
 
     def stop(self):
@@ -91,7 +89,9 @@ class ArchiveCase(unittest.TestCase):
     def wait_archived(self, node):
         """Until the archive has all that `node` has executed."""
         index = int(status_of(node, "commit_index"))
-        wait_until(lambda: self.head("index") >= index, f"entry {index} is archived")
+        harness.wait_until(
+            lambda: self.head("index") >= index, f"entry {index} is archived", pause=0.02
+        )
 
     def kvorum(self, *words, status=0, environment=None, errors=subprocess.STDOUT):
         done = subprocess.run(

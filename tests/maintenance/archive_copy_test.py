@@ -14,7 +14,7 @@ import tempfile
 import unittest
 
 from tests.clients import harness
-from tests.maintenance.archive_case import status_of, wait_until
+from tests.maintenance.archive_case import status_of
 from tests.maintenance.archive_test import OneNode
 from tests.maintenance.node_case import flip
 
@@ -130,7 +130,7 @@ class Copies(OneNode):
                     states.append(state)
                 return running.output().count("verified") >= 5
 
-            wait_until(step, "old base backups are removed")
+            harness.wait_until(step, "old base backups are removed", pause=0.02)
             running.kill()
             (self.strands()[-1] / "head").unlink()
         return states, entries
@@ -263,7 +263,7 @@ class ChartScript(unittest.TestCase):
             command = [script, folder / "archive", "sealed:", "0.1"]
             copier = subprocess.Popen(command, env=variables, stdout=lines, stderr=lines)
         try:
-            wait_until(grows_until_copied, "four runs have succeeded")
+            harness.wait_until(grows_until_copied, "four runs have succeeded", pause=0.02)
             self.assertNotIn("ERROR", output.read_text())
         finally:
             copier.terminate()

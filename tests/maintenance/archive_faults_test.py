@@ -9,7 +9,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster import nodes
-from tests.maintenance.archive_case import WAIT_SECONDS, ArchiveCase, call, wait_until
+from tests.maintenance.archive_case import WAIT_SECONDS, ArchiveCase, call
 
 SEED = int(os.environ.get("KVORUM_SEED", 1))
 KEYS = ["step", "text", "set", "popped", "hash", "list", "brief", "lasting", "counts", "padding"]
@@ -120,7 +120,9 @@ class Faults(ArchiveCase):
         with self.subTest(flags), self.restored(*flags) as node:
             state = call(node, "EVAL", STATE, len(KEYS), *KEYS)
             self.assertEqual(without_brief(state), self.states[step])
-            wait_until(lambda: not call(node, "EXISTS", "brief"), "the key expires")
+            harness.wait_until(
+                lambda: not call(node, "EXISTS", "brief"), "the key expires", pause=0.02
+            )
 
     def test_restores_equal_the_recorded_states(self):
         faults = [self.kill_archiver] * 3 + [self.kill_leader, self.pause_leader]

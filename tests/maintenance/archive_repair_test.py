@@ -6,7 +6,6 @@ import shutil
 import unittest
 
 from tests.clients import harness
-from tests.maintenance.archive_case import wait_until
 from tests.maintenance.archive_test import OneNode
 from tests.maintenance.node_case import flip
 
@@ -57,7 +56,7 @@ class Repair(OneNode):
         self.archive = self.folder / name
         if self.lag() is not None:
             self.call("RAFT", "ARCHIVE", "FORGET", "auto")
-            wait_until(lambda: self.lag() is None, "the archive is forgotten")
+            harness.wait_until(lambda: self.lag() is None, "the archive is forgotten", pause=0.02)
         running = self.start_and_report()
         self.set("before")
         self.assertEqual(self.damage_time(), 0)
@@ -65,7 +64,7 @@ class Repair(OneNode):
 
     def expect_repair(self, running, bases):
         running.wait_for(DAMAGED).wait_for("verified", bases)
-        wait_until(self.damage_time, "the metric shows the damage")
+        harness.wait_until(self.damage_time, "the metric shows the damage", pause=0.02)
         self.set("after")
         running.stop()
         self.assertEqual(self.restored_value("key"), b"after")
@@ -130,9 +129,10 @@ class Repair(OneNode):
     def test_retention_and_restarts_are_no_damage(self):
         for _ in range(2):
             running = self.start("--every", "300ms", "--keep", "1")
-            wait_until(
+            harness.wait_until(
                 lambda: self.set("more") and running.output().count("removed") >= 4,
                 "old bases are removed",
+                pause=0.02,
             )
             running.stop()
             self.assertNotIn(DAMAGED, running.output())
@@ -165,8 +165,8 @@ class Repair(OneNode):
             self.call("RAFT", "ARCHIVE", "FILE", handle, 0, 0)
             return self.lag()
 
-        wait_until(lambda: lag() >= 3, "the lag grows")
-        wait_until(lambda: lag() < 3, "the end can be restored again")
+        harness.wait_until(lambda: lag() >= 3, "the lag grows", pause=0.02)
+        harness.wait_until(lambda: lag() < 3, "the end can be restored again", pause=0.02)
         self.assertNotIn("verified", running.output())
 
     def test_the_lag_grows_until_there_is_a_new_base(self):
@@ -176,9 +176,10 @@ class Repair(OneNode):
         # A node sends only one base backup at a time.
         handle = self.call("RAFT", "ARCHIVE", "BASE", cluster, 0)[0]
         remove(newest_base(strand))
-        wait_until(
+        harness.wait_until(
             lambda: self.call("RAFT", "ARCHIVE", "FILE", handle, 0, 0) and self.lag() >= 3,
             "the lag grows",
+            pause=0.02,
         )
         self.call("RAFT", "ARCHIVE", "DONE", handle)
         self.expect_repair(running, 2)

@@ -10,7 +10,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import Cluster
-from tests.maintenance.archive_case import ArchiveCase, call, wait_until
+from tests.maintenance.archive_case import ArchiveCase, call
 from tests.maintenance.node_case import flip
 
 SEED = int(os.environ.get("KVORUM_SEED", 28))
@@ -121,7 +121,7 @@ class Rollback(ArchiveCase):
         time.sleep(0.01)
         seconds, micros = map(int, self.call("TIME"))
         moment = datetime.datetime.fromtimestamp(seconds + micros / 1e6, datetime.timezone.utc)
-        wait_until(lambda: not self.call("EXISTS", "c/lease"), "the lease ends")
+        harness.wait_until(lambda: not self.call("EXISTS", "c/lease"), "the lease ends", pause=0.02)
         self.run_all("SET c/a 2")
         self.roll_back(moment.isoformat(timespec="milliseconds"), "--db", "3")
         self.assertEqual(self.state(), {b"c/a": (b"string", b"1", -1)})

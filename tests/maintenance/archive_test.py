@@ -12,14 +12,7 @@ import unittest
 import urllib.request
 
 from tests.clients import harness
-from tests.maintenance.archive_case import (
-    WAIT_SECONDS,
-    ArchiveCase,
-    call,
-    last_id,
-    status_of,
-    wait_until,
-)
+from tests.maintenance.archive_case import WAIT_SECONDS, ArchiveCase, call, last_id, status_of
 from tests.maintenance.node_case import SMALL_LOG, flip
 
 LIBRARY = "#!lua name=lib\nredis.register_function('answer', function() return 42 end)"
@@ -38,7 +31,11 @@ class OneNode(ArchiveCase):
         """The node only keeps its log once a report has named its cluster; several are sent."""
         running = self.start().wait_for("verified")
         began = self.head("time_ms")
-        wait_until(lambda: self.head("time_ms") > began + 1500, "the archiver has run for a while")
+        harness.wait_until(
+            lambda: self.head("time_ms") > began + 1500,
+            "the archiver has run for a while",
+            pause=0.02,
+        )
         return running
 
     def call(self, *command):
@@ -112,7 +109,9 @@ class Moments(OneNode):
         self.start().wait_for("verified")
         self.set("old")
         written = self.head("time_ms")
-        wait_until(lambda: self.head("time_ms") > written + 1000, "the archive's time goes on")
+        harness.wait_until(
+            lambda: self.head("time_ms") > written + 1000, "the archive's time goes on", pause=0.02
+        )
         idle = datetime.datetime.fromtimestamp(self.head("time_ms") / 1000, datetime.timezone.utc)
         self.assertEqual(self.restored_value("key", "--until", idle.isoformat()), b"old")
         self.set("new")
@@ -169,7 +168,9 @@ class Moments(OneNode):
         level = status_of(self.node, "feature_level")
         self.call("SET", "key", "early")
         self.call("CONFIG", "SET", "raft.hold_feature_level", "no")
-        wait_until(lambda: status_of(self.node, "feature_level") != level, "the level rises")
+        harness.wait_until(
+            lambda: status_of(self.node, "feature_level") != level, "the level rises", pause=0.02
+        )
         value = os.urandom(9 << 20)
         with self.node.client() as client:
             client.pipeline([("SET", "key", value), ("SET", "key", "late")])
@@ -237,14 +238,16 @@ class Archiving(OneNode):
         running = self.start()
         second = self.set("second")
         self.assertEqual(len(self.strands()), 1)
-        wait_until(lambda: self.wal_mib() < 2, "the archived log is dropped")
+        harness.wait_until(lambda: self.wal_mib() < 2, "the archived log is dropped", pause=0.02)
         running.kill()
         self.write_mib(9)
         self.call("SET", "key", "lost")
         lost = last_id(self.node, "key")
         self.call("SET", "key", "after the gap")
         self.call("RAFT", "SNAPSHOT")
-        wait_until(lambda: self.wal_mib() < 2, "the log is dropped at its limit")
+        harness.wait_until(
+            lambda: self.wal_mib() < 2, "the log is dropped at its limit", pause=0.02
+        )
         self.start().wait_for("has a gap").wait_for("verified")
         self.assertIn(f"--until {second}", self.refusal("--until", lost))
         self.assertEqual(self.restored_value("key"), b"after the gap")
@@ -270,7 +273,7 @@ class Archiving(OneNode):
         self.assertGreater(self.wal_mib(), 3)
         free = shutil.disk_usage(self.node.folder).free
         self.call("CONFIG", "SET", "storage.min_free_bytes", min(2 * free, 1 << 40))
-        wait_until(lambda: self.wal_mib() < 2, "the log is dropped")
+        harness.wait_until(lambda: self.wal_mib() < 2, "the log is dropped", pause=0.02)
 
     def test_retention_keeps_the_log_of_the_kept_bases(self):
         self.start_node()
@@ -293,8 +296,8 @@ class Archiving(OneNode):
             running.process.send_signal(signal.SIGCONT)
             return False
 
-        wait_until(trimmed, "old bases and their log are removed")
-        wait_until(frozen_with_two, "only the kept bases are left")
+        harness.wait_until(trimmed, "old bases and their log are removed", pause=0.02)
+        harness.wait_until(frozen_with_two, "only the kept bases are left", pause=0.02)
         running.kill()
         self.assertEqual(self.strands(), [strand])
         bases = sorted(strand.glob("base-*"))
@@ -387,10 +390,10 @@ class Archiving(OneNode):
         resource.prlimit(running.process.pid, resource.RLIMIT_FSIZE, (1 << 16, limits[1]))
         self.write_mib(1)
         running.wait_for("can't be written")
-        wait_until(lambda: self.lag() >= 3, "the lag grows")
+        harness.wait_until(lambda: self.lag() >= 3, "the lag grows", pause=0.02)
         resource.prlimit(running.process.pid, resource.RLIMIT_FSIZE, limits)
         self.set("with room")
-        wait_until(lambda: self.lag() < 3, "the lag shrinks")
+        harness.wait_until(lambda: self.lag() < 3, "the lag shrinks", pause=0.02)
         self.archive.rename(self.folder / "elsewhere")
         running.wait_for("can't lock")
         self.call("SET", "key", "without a folder")
@@ -400,7 +403,7 @@ class Archiving(OneNode):
         values = [event["value"] for event in self.events("--match", "key")]
         self.assertEqual(values, ["with room", "without a folder"])
         self.call("RAFT", "ARCHIVE", "FORGET", "auto")
-        wait_until(lambda: self.lag() is None, "the archive is forgotten")
+        harness.wait_until(lambda: self.lag() is None, "the archive is forgotten", pause=0.02)
 
     def test_only_an_administrator_who_may_read_all_keys(self):
         self.start_node()

@@ -13,7 +13,7 @@ import threading
 import unittest
 
 from tests.clients import harness
-from tests.maintenance.archive_case import WAIT_SECONDS, wait_until
+from tests.maintenance.archive_case import WAIT_SECONDS
 from tests.maintenance.archive_test import OneNode
 
 SCRIPTS = harness.ROOT / "tools/packaging/helm/files"
@@ -72,7 +72,7 @@ class Offsite(OneNode):
             port = harness.free_port()
             flags += [f"-{part}.port={port}", f"-{part}.port.grpc={harness.free_port()}"]
         self.addCleanup(self.spawn("weed.log", weed, "server", *flags).kill)
-        wait_until(lambda: accepts(port), "SeaweedFS listens")
+        harness.wait_until(lambda: accepts(port), "SeaweedFS listens", pause=0.02)
         return port
 
     def shell(self, line, statuses=(0,)):
@@ -140,7 +140,9 @@ class Offsite(OneNode):
             for removed in range(4):
                 running.wait_for("removed", removed)
                 archived, before = self.head("revision"), copies()
-                wait_until(lambda: copies() >= before + 2, "a copy begins and ends")
+                harness.wait_until(
+                    lambda: copies() >= before + 2, "a copy begins and ends", pause=0.02
+                )
                 self.assertGreaterEqual(self.restored_count("sealed:a"), archived)
 
     def test_copies_without_the_flags_and_killed_ones(self):

@@ -11,7 +11,7 @@ import time
 import unittest
 
 from tests.clients import harness
-from tests.maintenance.archive_case import WAIT_SECONDS, call, status_of, wait_until
+from tests.maintenance.archive_case import WAIT_SECONDS, call, status_of
 from tests.maintenance.archive_test import OneNode
 from tests.maintenance.node_case import flip
 
@@ -101,7 +101,9 @@ class Streams(StreamCase):
             restoring = self.spawn(*self.restore)
             restoring.stdin.write(stream[:end])
             restoring.stdin.flush()
-            wait_until(lambda: any(self.target.glob(f"store/{name}")), f"{name} is restored")
+            harness.wait_until(
+                lambda: any(self.target.glob(f"store/{name}")), f"{name} is restored", pause=0.02
+            )
             restoring.kill()
             restoring.wait()
             start = ("--data-dir", self.target, "--port", harness.free_port())

@@ -21,10 +21,6 @@ WARNINGS = "-Wall -Wextra -Wpedantic -Wconversion -Werror"
 WRITES_PER_STEP = 30
 
 
-def wait(condition, what):
-    return harness.wait_until(condition, what, WAIT_SECONDS, 0.05)
-
-
 class Host(contextlib.AbstractContextManager):
     """A program that contains a node. `lines` has the output of all its runs."""
 
@@ -84,9 +80,11 @@ class Writer(Host):
         def attempt():
             count = len(self.printed("reply"))
             self.send(command)
-            return wait(lambda: self.printed("reply")[count:], f"a reply to {command}")[0]
+            return harness.wait_until(
+                lambda: self.printed("reply")[count:], f"a reply to {command}", pause=0.05
+            )[0]
 
-        return wait(attempt, f"{command} succeeds")
+        return harness.wait_until(attempt, f"{command} succeeds", pause=0.05)
 
     def leaders(self):
         return [tuple(map(int, words)) for words in self.printed("leader")]
@@ -100,7 +98,11 @@ class Writer(Host):
 
 def wait_for_writes(writers):
     goals = {writer: len(writer.acked()) + WRITES_PER_STEP for writer in writers}
-    wait(lambda: all(len(each.acked()) >= goals[each] for each in writers), "everyone writes")
+    harness.wait_until(
+        lambda: all(len(each.acked()) >= goals[each] for each in writers),
+        "everyone writes",
+        pause=0.05,
+    )
 
 
 def wait_for_voters(writers):
@@ -109,7 +111,7 @@ def wait_for_voters(writers):
         return " ".join(writer.ask("RAFT MEMBERS")).count("kind voter")
 
     for writer in writers:
-        wait(lambda: voters(writer) == 3, "three voters")
+        harness.wait_until(lambda: voters(writer) == 3, "three voters", pause=0.05)
 
 
 def install_and_build():
@@ -169,7 +171,11 @@ def check_readme(checks, stack):
     for name in "abc":
         port = harness.free_port()
         member = stack.enter_context(Host("./member", name, port, *join))
-        wait(lambda: member.printed("following" if join else "leading"), f"{name} has a leader")
+        harness.wait_until(
+            lambda: member.printed("following" if join else "leading"),
+            f"{name} has a leader",
+            pause=0.05,
+        )
         members.append(member)
         join = join or [f"127.0.0.1:{port}"]
 
@@ -177,7 +183,7 @@ def check_readme(checks, stack):
         members[-1].send("hello")  # repeated, because a watch may not have started yet
         return all(["hello"] in each.printed("got") for each in members)
 
-    wait(delivered, "all members get the message")
+    harness.wait_until(delivered, "all members get the message", pause=0.05)
     checks.equal("the example ends with its input", members[-1].finish(), 0)
 
 
@@ -185,7 +191,11 @@ def replace_leader(writers):
     old = max(writers, key=Writer.last_term_led)
     old.kill()
     others = [writer for writer in writers if writer is not old]
-    wait(lambda: max(map(Writer.last_term_led, others)) > old.last_term_led(), "a new leader")
+    harness.wait_until(
+        lambda: max(map(Writer.last_term_led, others)) > old.last_term_led(),
+        "a new leader",
+        pause=0.05,
+    )
     wait_for_writes(others)
     old.start()
     wait_for_writes(writers)
@@ -231,9 +241,10 @@ def check_mixed_cluster(checks, stack):
     wait_for_writes([writer])
     acked = writer.acked()
     for port in (client_port, str(last.port)):
-        wait(
+        harness.wait_until(
             lambda: acked <= set(run("redis-cli", "-p", port, "KEYS", "*").split()),
             f"redis-cli sees the program's writes on port {port}",
+            pause=0.05,
         )
     checks.equal("the program closes its node", writer.finish(), 0)
 

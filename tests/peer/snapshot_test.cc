@@ -160,7 +160,7 @@ TEST_F(Snapshots, FailWithTheReasonWhyTheyWereNotInstalled) {
   EXPECT_EQ(transfer(wire, sample()), "the node is ahead of it");
   EXPECT_EQ(wire.connections(), 1U);
   EXPECT_FALSE(target.has_leftovers());
-  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }));
+  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }, kPatience));
 }
 
 TEST_F(Snapshots, AreNotInstalledWhenTheirStoreIsDamaged) {
@@ -361,7 +361,7 @@ TEST_F(SnapshotReceiving, LastsAsLongAsTheConnection) {
     EXPECT_EQ(socket.words(), (Words{"resume", "0", "0"}));
     EXPECT_TRUE(target.receiver->is_receiving());
   }
-  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }));
+  EXPECT_TRUE(eventually([&] { return !target.receiver->is_receiving(); }, kPatience));
 }
 
 TEST_F(SnapshotReceiving, RefusesASecondSender) {

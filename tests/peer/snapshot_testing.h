@@ -32,22 +32,13 @@
 #include "peer/snapshot_protocol.h"
 #include "peer/snapshot_receiver.h"
 #include "peer/snapshot_sender.h"
+#include "tests/base/eventually.h"
 #include "tests/base/temp_folder.h"
 #include "tests/peer/testing.h"
 
 namespace kvorum::peer {
 
 using Contents = std::map<std::string, std::string>;
-
-// Whether `done` returns true within kPatience.
-inline bool eventually(const std::function<bool()>& done) {
-  const auto until = std::chrono::steady_clock::now() + kPatience;
-  while (!done()) {
-    if (std::chrono::steady_clock::now() >= until) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return true;
-}
 
 inline storage::AppliedState test_state() {
   storage::AppliedState state;
@@ -183,7 +174,7 @@ class Wire {
   // Bytes from the sender, after the handshakes.
   uint64_t bytes() const { return bytes_.load(); }
   void wait_bytes(uint64_t bytes) const {
-    ASSERT_TRUE(eventually([&] { return bytes_.load() >= bytes; })) << bytes_.load();
+    ASSERT_TRUE(eventually([&] { return bytes_.load() >= bytes; }, kPatience)) << bytes_.load();
   }
 
  private:

@@ -194,16 +194,4 @@ std::string TestClient::address() const {
   return fmt::format("127.0.0.1:{}", ntohs(own_address(fd_.get()).sin_port));
 }
 
-bool eventually(const std::function<bool()>& done) {
-  auto until = std::chrono::steady_clock::now() + kPatience;
-  while (!done()) {
-    if (std::chrono::steady_clock::now() > until) {
-      ADD_FAILURE() << "waited in vain";
-      return false;
-    }
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return true;
-}
-
 }  // namespace kvorum::server

@@ -19,6 +19,7 @@
 #include "net/fd.h"
 #include "node/node.h"
 #include "resp/reply_parser.h"
+#include "tests/base/eventually.h"
 
 namespace kvorum::server {
 
@@ -108,8 +109,5 @@ class TestClient {
   net::Fd fd_;
   resp::ReplyParser parser_;
 };
-
-// Calls `done` until it returns true. If this takes too long, fails the test and returns false.
-bool eventually(const std::function<bool()>& done);
 
 }  // namespace kvorum::server

@@ -10,6 +10,13 @@ FILE_LINES_MAX = 600
 LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 80
 OPENING_COMMENT_LINES_MAX = 8
+# The Python modules in tests/ that their neighbours import without the package's name.
+SHORT_IMPORTS = [
+    "tests/import/*",  # a keyword cannot be part of an import
+    "tests/tidy/*",  # these programs run without PYTHONPATH
+    "tests/programs/celery_tasks",  # the workers load these two by their short names
+    "tests/programs/rq_jobs",
+]
 
 SERVER = ["src/base", "config", "resp", "raft", "storage", "src/net", "src/state", "src/rdb"]
 SERVER += ["src/command", "src/script", "src/peer", "src/replica", "src/identity"]
@@ -460,6 +467,35 @@ def links(tree):
                     yield path, number, f"the link to {target} leads nowhere"
 
 
+def python_files(tree):
+    for path in dict.fromkeys(tree.ending(".py") + tree.scripts()):
+        if path.endswith(".py") or re.match(r"#!.*\bpython3?\b", tree.text(path)):
+            yield path
+
+
+@rule
+def python_path_is_left_alone(tree):
+    for path in python_files(tree):
+        for number, line in tree.lines(path):
+            if re.search(r"\bsys\.path\b|^\s*from sys import .*\bpath\b|\bsite\.addsitedir", line):
+                yield path, number, "uses the module search path; import from the package `tests`"
+
+
+@rule
+def helpers_are_imported_from_the_package(tree):
+    """A script's folder is on the path, so a short name would load a helper a second time."""
+    for path in tree.ending(".py"):
+        if not path.startswith("tests/"):
+            continue
+        folder = path.rpartition("/")[0]
+        for number, line in tree.lines(path):
+            if match := re.match(r"\s*(?:from|import) (\w+)", line):
+                module = f"{folder}/{match[1]}"
+                is_ours = (tree.root / f"{module}.py").exists() or (tree.root / module).is_dir()
+                if is_ours and not any(fnmatch(module, each) for each in SHORT_IMPORTS):
+                    yield path, number, f"import it as {module.replace('/', '.')}"
+
+
 @rule
 def scripts(tree):
     for path in tree.scripts():
@@ -467,12 +503,11 @@ def scripts(tree):
             yield path, 1, "has a #! line and is not executable"
         if re.match(r"#!.*\bbash\b", tree.text(path)):
             yield from bash_syntax(tree, path)
-    for path in dict.fromkeys(tree.ending(".py") + tree.scripts()):
-        if path.endswith(".py") or re.match(r"#!.*\bpython3?\b", tree.text(path)):
-            try:
-                compile(tree.text(path), path, "exec")
-            except SyntaxError as error:
-                yield path, error.lineno or 1, error.msg
+    for path in python_files(tree):
+        try:
+            compile(tree.text(path), path, "exec")
+        except SyntaxError as error:
+            yield path, error.lineno or 1, error.msg
 
 
 def bash_syntax(tree, path):

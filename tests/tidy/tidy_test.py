@@ -43,6 +43,10 @@ GOOD = {
     "storage/README.md": "`store.h`\n",
     "tests/raft/core_test.cc": '#include "raft/core.h"\n#include "helper.h"\n',
     "tests/raft/helper.h": HEADER,
+    "tests/dns/lookups.py": "import dns.query\n",
+    "tests/dns/zones.py": "from tests.dns import lookups\n",
+    "tests/import/source.py": "",
+    "tests/import/files.py": "import source\n",
     "tests/raft/CMakeLists.txt": "kvorum_test(core_test SOURCES core_test.cc)\n",
     "tools/run": "#!/usr/bin/env bash\necho\n",
 }
@@ -156,6 +160,16 @@ BAD = {
     rules.links: [
         {"README.md": "[gone](src/gone.md)\n"},
         {"README.md": "[outside](../other/design.md)\n"},
+    ],
+    rules.python_path_is_left_alone: [
+        {"tests/dns/x.py": "import sys\nsys" + ".path.insert(0, '..')\n"},
+        {"tools/other": "#!/usr/bin/env python3\nimport sys\nsys" + ".path += ['..']\n"},
+        {"benchmarks/x.py": "from sys import argv, path\n"},
+    ],
+    rules.helpers_are_imported_from_the_package: [
+        {"tests/dns/x.py": "import lookups\n"},
+        {"tests/dns/x.py": "def f():\n    from lookups import HOST\n"},
+        {"tests/x.py": "from dns import lookups\n"},
     ],
     rules.scripts: [
         {"tools/run": "#!/usr/bin/env bash\nif true; then\n"},

@@ -19,10 +19,6 @@ def shape(reply):
     return [shape(each) for each in reply] if isinstance(reply, list) else type(reply)
 
 
-def eventually(condition, what):
-    return harness.wait_until(condition, what, pause=0.02)
-
-
 class OneNode(unittest.TestCase):
     def start(self, *arguments):
         """Returns clients of the data port and of the Sentinel port."""
@@ -167,9 +163,10 @@ class ThreeNodes(unittest.TestCase):
         for node in cluster.nodes:
             self.assertIn(b"role:master", ask(node.port, "INFO", "replication"))
             self.assertEqual(ask(node.port, "HELLO", 3)[b"role"], b"master")
-        eventually(
+        harness.wait_until(
             lambda: [ask(node.port, "ROLE")[0] for node in cluster.nodes].count(b"slave") == 2,
             "ROLE names two followers",
+            pause=0.02,
         )
 
     def test_followers_can_call_themselves_replicas_without_discovery(self):
@@ -187,9 +184,10 @@ class ThreeNodes(unittest.TestCase):
             info = ask(node.port, "INFO", "replication").decode()
             return re.search(lines, info) and ask(node.port, "HELLO", 3)[b"role"] == role
 
-        eventually(
+        harness.wait_until(
             lambda: all(names_leader(node, cluster.wait_leader()) for node in cluster.nodes),
             "only the leader is a master",
+            pause=0.02,
         )
 
     def test_a_promoted_node_answers_and_closes_those_who_took_it_for_a_replica(self):
@@ -225,7 +223,7 @@ class ThreeNodes(unittest.TestCase):
         for node in cluster.nodes:
             listeners[node] = self.enterContext(harness.Client(node.sentinel_port, timeout=30))
             listeners[node].call("PSUBSCRIBE", "*")
-        old = eventually(lambda: all_agree(cluster), "all name the leader")
+        old = harness.wait_until(lambda: all_agree(cluster), "all name the leader", pause=0.02)
         old.kill()
         witness, other = cluster.up()
         heard = []
@@ -237,10 +235,12 @@ class ThreeNodes(unittest.TestCase):
         wait_for("+switch-master", f"{MASTER} 127.0.0.1 {old.port} 127.0.0.1 ")
         wait_for("+sdown", f" 127.0.0.1 {old.port}")
         wait_for("+sdown", f" 127.0.0.1 {old.sentinel_port} @ {MASTER} ")
-        eventually(lambda: all_agree(cluster), "all name the new leader")
+        harness.wait_until(lambda: all_agree(cluster), "all name the new leader", pause=0.02)
         old.start()
         wait_for("-sdown", f" 127.0.0.1 {old.port}")
-        eventually(lambda: all_agree(cluster), "all know that the old leader is back")
+        harness.wait_until(
+            lambda: all_agree(cluster), "all know that the old leader is back", pause=0.02
+        )
         self.assertEqual([old.stop(), other.stop()], [0, 0])
 
         def names_nobody():
@@ -252,7 +252,7 @@ class ThreeNodes(unittest.TestCase):
                 and b"cluster_state:fail" in ask(witness.port, "CLUSTER", "INFO")
             )
 
-        eventually(names_nobody, "a minority names no master")
+        harness.wait_until(names_nobody, "a minority names no master", pause=0.02)
         self.assertEqual(witness.stop(), 0)
 
 

@@ -16,7 +16,7 @@ import urllib.parse
 
 from tests.clients import harness
 from tests.http import monitoring
-from tests.http.monitoring import WAIT_SECONDS, adapt, eventually
+from tests.http.monitoring import WAIT_SECONDS, adapt, wait_until
 
 HAPROXY, TWEMPROXY = "/usr/sbin/haproxy", "/usr/sbin/nutcracker"
 PASSWORD = "of-all-shards"
@@ -67,9 +67,9 @@ class Shards:
         stack.enter_context(monitoring.program(HAPROXY, "-db", "-f", file))
         # Until its first checks, HAProxy takes every node for the leader.
         for port in self.ports:
-            eventually(
-                "HAProxy has found a leader",
+            wait_until(
                 lambda: all(call(port, "ROLE")[0] == b"master" for _ in range(6)),
+                "HAProxy has found a leader",
             )
 
     def twemproxy(self, changes=()):
@@ -84,7 +84,7 @@ class Shards:
         own = ["-o", folder / "log", "-p", folder / "pid"]
         own += ["-a", "127.0.0.1", "-s", str(harness.free_port())]
         self.stack.enter_context(monitoring.program(TWEMPROXY, "-c", file, *own))
-        eventually("twemproxy answers", lambda: call(port, "PING"))
+        wait_until(lambda: call(port, "PING"), "twemproxy answers")
         return port
 
     def answers(self, node, path):
@@ -111,12 +111,12 @@ class Shards:
     def restart(self, *nodes):
         for node in nodes:
             node.start()
-        eventually("the nodes are ready", lambda: all(self.answers(n, "/ready") for n in nodes))
+        wait_until(lambda: all(self.answers(n, "/ready") for n in nodes), "the nodes are ready")
 
     def tags(self, port):
         """A hash tag for each shard."""
         keys = [f"{{{number}}}" for number in range(50)]
-        eventually("all shards answer", lambda: call(port, "MSET", *interleaved(keys)))
+        wait_until(lambda: call(port, "MSET", *interleaved(keys)), "all shards answer")
         return [next(key for key in keys if call(own, "EXISTS", key)) for own in self.ports]
 
 
@@ -196,12 +196,12 @@ def whole_shard_down(shards, port, tags):
         node.kill()
     for command in [("GET", there), ("SET", there, "new"), ("MSET", here, "new", there, "new")]:
         check.raises(f"{command[0]} fails", harness.ReplyError, lambda: call(port, *command))
-    eventually("but MSET has written to the other", lambda: call(port, "GET", here) == b"new")
+    wait_until(lambda: call(port, "GET", here) == b"new", "but MSET has written to the other")
     check.raises("DEL fails", harness.ReplyError, lambda: call(port, "DEL", here, there))
-    eventually("but has deleted on the other", lambda: call(port, "EXISTS", here) == 0)
-    eventually("with ejection, SET succeeds", lambda: call(ejecting, "SET", there, "new"))
+    wait_until(lambda: call(port, "EXISTS", here) == 0, "but has deleted on the other")
+    wait_until(lambda: call(ejecting, "SET", there, "new"), "with ejection, SET succeeds")
     shards.restart(*dead)
-    eventually("the shard is back, without that write", lambda: call(port, "GET", there) == b"old")
+    wait_until(lambda: call(port, "GET", there) == b"old", "the shard is back, without that write")
 
 
 def what_works(port, tags):

@@ -9,7 +9,7 @@ from tests.cluster.releases.releases_test import raise_level, unpack
 from tests.cluster.upgrade_test import HOLD
 from tests.consul.agent_process import AgentProcess
 from tests.consul.agents import NODE_NAME, Agent
-from tests.consul.registrations import PASSING, eventually, register
+from tests.consul.registrations import PASSING, WAIT_SECONDS, register
 
 ADVICE = "finish the upgrade"
 
@@ -41,7 +41,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(nodes(), [NODE_NAME])
 
         raise_level(client)
-        eventually(nodes, [NODE_NAME, "m1"])
+        harness.wait_for_value(nodes, [NODE_NAME, "m1"], WAIT_SECONDS)
 
 
 if __name__ == "__main__":

@@ -130,7 +130,7 @@ EDITS = (
          '"the last lock expires")\n    client.call("DEL", "abandoned")\n'),
     # The test overlooks that NSD's old process still answers for a short time after a transfer.
     Edit([SECOND, THIRD], "dns/nsd_test.py", "import lookups\n",
-         NSD_RELOAD.read_text().replace("from tests.dns import ", "import ")),
+         "import lookups\n" + NSD_RELOAD.read_text().replace("tests.clients", "lookups")),
     *(Edit([SECOND, THIRD], "dns/nsd_test.py", check, f"wait_for_reload(secondary); {check}")
       for check in ('checks.equal("SRV records agree"', 'checks.equal("the serials agree"')),
     # The test draws its commands from the server's list, which has SWAPDB and DELALL.

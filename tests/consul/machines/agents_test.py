@@ -4,13 +4,13 @@
 import concurrent.futures
 import signal
 
+from tests.clients import harness
 from tests.consul.machines import network
 from tests.consul.machines.datacenter import (
     NODE_TTL_SECONDS,
     REDIS_PORT,
     Api,
     Case,
-    eventually,
     heartbeats,
     resolve,
     stays,
@@ -51,14 +51,14 @@ class Partition(AgentCase):
         holder = local.new_session()
         self.assertTrue(local.write(f"/v1/kv/lock?acquire={holder}"))
         watch = self.begin_watch(local, "/v1/kv/lock")
-        eventually(lambda: outside.passing("beating"), ["app"])
+        harness.wait_for_value(lambda: outside.passing("beating"), ["app"])
         nodes = outside.read("/v1/catalog/nodes")
         self.assertEqual([one["Address"] for one in nodes].count(machine.address), 1)
 
         machine.disconnect()
         self.assertEqual(watch.result().status, 500)
         self.assertEqual(outside.sessions(), {holder}, "its holder has learned it too late")
-        eventually(outside.sessions, set())
+        harness.wait_for_value(outside.sessions, set())
         self.assertEqual(outside.passing("beating"), [])
         self.assertEqual(outside.instances("beating"), [("app", machine.address)])
         local.register("added")
@@ -68,7 +68,7 @@ class Partition(AgentCase):
 
         machine.connect()
         for service, nodes in {"beating": 1, "added": 1, "removed": 1, "withdrawn": 0}.items():
-            eventually(lambda: outside.passing(service), ["app"] * nodes)
+            harness.wait_for_value(lambda: outside.passing(service), ["app"] * nodes)
         self.assertEqual(set(statuses), {200})
         self.assertNotIn("Session", local.read("/v1/kv/lock")[0])
 
@@ -86,7 +86,7 @@ class FailingMember:
         watch = self.begin_watch(local, "/v1/kv/setting")
         self.fail_member(failing, machine)
         outside = Api(next(each for each in self.members if each is not failing))
-        eventually(lambda: session in outside.sessions(), True)
+        harness.wait_for_value(lambda: session in outside.sessions(), True)
         outside.write("/v1/kv/setting", "new")
         reply = watch.result()
         self.assertEqual(reply.status, 200, reply.body)
@@ -121,15 +121,15 @@ class DeadMachine(AgentCase):
             Api(machine).register("web", Check=OWN_PAGE)
         session = Api(one).new_session()
         addresses = [machine.address for machine in machines]
-        eventually(lambda: resolve(other, "web.service.consul"), addresses)
+        harness.wait_for_value(lambda: resolve(other, "web.service.consul"), addresses)
         self.assertEqual(resolve(other, "web1.node.consul"), [one.address])
         self.assertEqual(Api(other).sessions(), {session})
 
         one.crash()
-        eventually(lambda: resolve(other, "web.service.consul"), [other.address])
-        eventually(Api(other).sessions, set())
+        harness.wait_for_value(lambda: resolve(other, "web.service.consul"), [other.address])
+        harness.wait_for_value(Api(other).sessions, set())
         self.center.boot(one)
-        eventually(lambda: resolve(other, "web.service.consul"), addresses)
+        harness.wait_for_value(lambda: resolve(other, "web.service.consul"), addresses)
         self.assertEqual(Api(one).passing("web"), ["web1", "web2"])
 
 
@@ -146,7 +146,7 @@ class Outage(AgentCase):
         for member in self.members:
             self.center.boot(member)
         outside = Api(self.members[0])
-        eventually(outside.sessions, {session})
+        harness.wait_for_value(outside.sessions, {session})
         stays(outside.sessions, {session}, NODE_TTL_SECONDS + 1)
         self.assertEqual(local.passing("beating"), ["app"])
 

@@ -91,23 +91,6 @@ def resolve(machine, name):
     return sorted(record.address for records in reply.answer for record in records)
 
 
-def eventually(read, wanted, seconds=harness.START_SECONDS):
-    last = None
-
-    def matches():
-        nonlocal last
-        try:
-            last = read()
-        except OSError as error:
-            last = error
-        return last == wanted
-
-    try:
-        harness.wait_until(matches, "", seconds, pause=0.2)
-    except TimeoutError:
-        raise AssertionError(f"after {seconds} s still {last!r}, not {wanted!r}") from None
-
-
 def stays(read, wanted, seconds):
     """For what must not happen although a timer runs out."""
     end = time.monotonic() + seconds
@@ -165,7 +148,9 @@ class Datacenter(Network):
                 *["--consul.port", CONSUL_PORT, *harness.cache_arguments, *arguments],
             ]
             self.boot(machine)
-        eventually(lambda: len(Api(self.members[-1]).read("/v1/status/peers")), len(names))
+        harness.wait_for_value(
+            lambda: len(Api(self.members[-1]).read("/v1/status/peers")), len(names)
+        )
 
     def add_agent(self, name):
         machine = self.add(name)
@@ -185,7 +170,7 @@ class Datacenter(Network):
             assert process.poll() is None, machine.log("kvorum")
             return Api(machine).get("/v1/status/leader").status
 
-        eventually(answers, 200)
+        harness.wait_for_value(answers, 200)
 
     def wait_alive(self, *machines):
         def alive():
@@ -195,7 +180,7 @@ class Datacenter(Network):
             addresses = {address for name, address in api.nodes().items() if name in nodes}
             return [machine for machine in machines if machine.address in addresses]
 
-        eventually(alive, list(machines))
+        harness.wait_for_value(alive, list(machines))
 
     def leader(self):
         def leading():
@@ -215,7 +200,7 @@ class Datacenter(Network):
                     redis(leader, "RAFT", "TRANSFER", raft_status(machine)["node"])
             return leader is machine
 
-        eventually(leads, True)
+        harness.wait_for_value(leads, True)
 
     @contextlib.contextmanager
     def leader_killed(self):

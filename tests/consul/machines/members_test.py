@@ -3,6 +3,7 @@
 
 import json
 
+from tests.clients import harness
 from tests.consul.machines import network
 from tests.consul.machines.datacenter import (
     NODE_TTL_SECONDS,
@@ -10,7 +11,6 @@ from tests.consul.machines.datacenter import (
     SERVERS,
     Api,
     Case,
-    eventually,
     heartbeats,
     redis,
     stays,
@@ -77,10 +77,10 @@ class Members(Case):
         pages[leader].health = 500
         for machine in self.members:
             Api(machine).register("web", Check=OWN_PAGE)
-        eventually(lambda: api.passing("web"), [one.name, other.name])
+        harness.wait_for_value(lambda: api.passing("web"), [one.name, other.name])
         stays(lambda: api.passing("web"), [one.name, other.name], 2)
         pages[leader].health, pages[one].health = 200, 500
-        eventually(lambda: api.passing("web"), sorted([leader.name, other.name]))
+        harness.wait_for_value(lambda: api.passing("web"), sorted([leader.name, other.name]))
         stays(lambda: api.passing("web"), sorted([leader.name, other.name]), 2)
 
 
@@ -100,12 +100,12 @@ class EqualHostNames(Case):
 
         # Not even a dead machine loses its name.
         self.members[0].crash()
-        eventually(lambda: api.passing("orders"), sorted(names[1:]))
+        harness.wait_for_value(lambda: api.passing("orders"), sorted(names[1:]))
         self.members[1].crash()
         self.center.boot(self.members[1])
-        eventually(Api(self.members[1]).node_name, names[1])
+        harness.wait_for_value(Api(self.members[1]).node_name, names[1])
         self.center.boot(self.members[0])
-        eventually(lambda: api.passing("orders"), sorted(names))
+        harness.wait_for_value(lambda: api.passing("orders"), sorted(names))
         self.assertEqual(api.instances("orders"), instances)
         self.assertEqual([Api(machine).node_name() for machine in self.members], names)
 
@@ -134,21 +134,21 @@ class LostMachine:
         def registered():
             return [len(api.instances(service)) for service in ("probed", "unchecked", "beating")]
 
-        eventually(healthy, [both, both, [lost.name]])
+        harness.wait_for_value(healthy, [both, both, [lost.name]])
         self.lose(lost)
-        eventually(healthy, [[other.name], [other.name], []])
-        eventually(api.sessions, {successor})
-        eventually(lambda: api.write(f"/v1/kv/lock?acquire={successor}"), True)
+        harness.wait_for_value(healthy, [[other.name], [other.name], []])
+        harness.wait_for_value(api.sessions, {successor})
+        harness.wait_for_value(lambda: api.write(f"/v1/kv/lock?acquire={successor}"), True)
         self.assertNotIn(lost.name, api.passing("consul"))
 
         # Meanwhile, a machine that is alive removes what fails on it.
         api.register("control", Check={"TTL": "10m", **REMOVED})
         shorten_removal(other, "control")
-        eventually(lambda: api.instances("control"), [])
+        harness.wait_for_value(lambda: api.instances("control"), [])
         self.assertEqual(registered(), [2, 2, 1])
 
         self.restore(lost)
-        eventually(healthy, [both, both, [lost.name]])
+        harness.wait_for_value(healthy, [both, both, [lost.name]])
         stays(registered, [2, 2, 1], REMOVAL_SECONDS + 1)
         self.assertEqual(api.sessions(), {successor})
 
@@ -181,11 +181,11 @@ class Outage(Case):
         before = changes()
         self.members[1].disconnect()
         self.members[2].crash()
-        eventually(lambda: api.read("/v1/status/leader"), "")
+        harness.wait_for_value(lambda: api.read("/v1/status/leader"), "")
         stays(lambda: api.read("/v1/status/leader"), "", NODE_TTL_SECONDS + 1)
         self.center.boot(self.members[2])
         self.members[1].connect()
-        eventually(api.sessions, sessions)
+        harness.wait_for_value(api.sessions, sessions)
         stays(api.sessions, sessions, NODE_TTL_SECONDS + 1)
         self.assertEqual(changes(), before)
 

@@ -12,7 +12,7 @@ import sys
 
 from tests.clients import harness
 from tests.consul.machines import network
-from tests.consul.machines.datacenter import NODE_TTL_SECONDS, Api, Case, eventually, resolve, stays
+from tests.consul.machines.datacenter import NODE_TTL_SECONDS, Api, Case, resolve, stays
 
 SLOW_SECONDS = 180
 
@@ -85,7 +85,7 @@ class Nomad(ProgramCase):
         scheduler, worker = (self.center.add_agent(name) for name in ("scheduler", "worker"))
         api, self.nomad = Api(scheduler), Api(scheduler, port=4646)
         self.start(scheduler, server={"enabled": True, "bootstrap_expect": 1})
-        eventually(lambda: api.passing("nomad"), ["scheduler"] * 3, SLOW_SECONDS)
+        harness.wait_for_value(lambda: api.passing("nomad"), ["scheduler"] * 3, SLOW_SECONDS)
         options = {
             "driver.allowlist": "raw_exec",
             "fingerprint.denylist": "env_aws,env_azure,env_digitalocean,env_gce,vault",
@@ -93,7 +93,9 @@ class Nomad(ProgramCase):
         client = {"enabled": True, "network_interface": "eth0", "cpu_total_compute": 2000}
         self.start(worker, client={**client, "options": options})
         # The client finds its server through the agent.
-        eventually(lambda: [each["Status"] for each in self.nomad.read("/v1/nodes")], ["ready"])
+        harness.wait_for_value(
+            lambda: [each["Status"] for each in self.nomad.read("/v1/nodes")], ["ready"]
+        )
 
         def tags():
             entries = Api(self.center.leader()).read("/v1/health/service/web?passing")
@@ -103,20 +105,20 @@ class Nomad(ProgramCase):
             return [each.log("nomad").count("sync complete") for each in (scheduler, worker)]
 
         self.assertEqual(self.deploy("first"), "successful")
-        eventually(tags, [("worker", "first")] * 2)
+        harness.wait_for_value(tags, [("worker", "first")] * 2)
         with self.center.leader_killed():
             self.assertEqual(self.deploy("second"), "successful")
-            eventually(tags, [("worker", "second")] * 2)
+            harness.wait_for_value(tags, [("worker", "second")] * 2)
         before = registrations()
         self.assertNotIn(0, before)
         with self.partition(worker):
-            eventually(tags, [])
+            harness.wait_for_value(tags, [])
             stays(registrations, before, self.SYNC_SECONDS)
-        eventually(tags, [("worker", "second")] * 2)
+        harness.wait_for_value(tags, [("worker", "second")] * 2)
         stays(registrations, before, self.SYNC_SECONDS + 5)
         self.assertEqual(resolve(scheduler, "second.web.service.consul"), [worker.address])
         self.assertEqual(self.deploy("broken", path="/missing", seconds=15), "failed")
-        eventually(tags, [])
+        harness.wait_for_value(tags, [])
 
 
 class OpenTofu(ProgramCase):
@@ -146,7 +148,7 @@ class OpenTofu(ProgramCase):
         machine.write("hold", "")
         command = [program("KVORUM_TOFU"), *self.apply(release), "-no-color"]
         process = machine.start("tofu", *command, env=environment(machine))
-        eventually((machine.folder / "began").exists, True, SLOW_SECONDS)
+        harness.wait_for_value((machine.folder / "began").exists, True, SLOW_SECONDS)
         return process
 
     def saved_release(self, machine):
@@ -194,7 +196,9 @@ class Vault(ProgramCase):
         variables = environment(machine, DBUS_SESSION_BUS_ADDRESS="disabled:")
         command = [program("KVORUM_VAULT"), "server", "-config=vault.json"]
         machine.start("vault", *command, env=variables)
-        eventually(lambda: Api(machine, port=8200).read("/v1/sys/seal-status")["sealed"], True)
+        harness.wait_for_value(
+            lambda: Api(machine, port=8200).read("/v1/sys/seal-status")["sealed"], True
+        )
 
     def call(self, machine, method, path, body=None):
         reply = Api(machine, port=8200).request(
@@ -205,7 +209,9 @@ class Vault(ProgramCase):
         return reply.json["data"] if reply.body else None
 
     def store(self, machine, name):
-        eventually(lambda: self.call(machine, "PUT", f"kv/{name}", {"name": name}), None)
+        harness.wait_for_value(
+            lambda: self.call(machine, "PUT", f"kv/{name}", {"name": name}), None
+        )
 
     def is_active(self, machine):
         return Api(machine, port=8200).get("/v1/sys/health").status == 200
@@ -216,7 +222,7 @@ class Vault(ProgramCase):
             return [self.is_active(active), *(resolve(active, name) for name in names)]
 
         addresses = [each.address for each in standby]
-        eventually(roles, [True, [active.address], addresses], SLOW_SECONDS)
+        harness.wait_for_value(roles, [True, [active.address], addresses], SLOW_SECONDS)
 
     def test_the_standby_takes_over(self):
         one, other = (self.center.add_agent(name) for name in ("vault1", "vault2"))
@@ -238,7 +244,7 @@ class Vault(ProgramCase):
             self.wait_for_roles(one, [other])
 
         with self.partition(one):
-            eventually(lambda: self.is_active(other), True, SLOW_SECONDS)
+            harness.wait_for_value(lambda: self.is_active(other), True, SLOW_SECONDS)
             self.assertFalse(self.is_active(one))
             self.wait_for_roles(other, [])
             self.store(other, "third")
@@ -275,7 +281,9 @@ class RabbitMq(ProgramCase):
             "cluster_formation.consul.host = localhost\n",
         )
         machine.start("rabbitmq", self.PROGRAMS / "rabbitmq-server", env=self.variables(machine))
-        eventually(lambda: "startup complete" in machine.log("rabbitmq"), True, SLOW_SECONDS)
+        harness.wait_for_value(
+            lambda: "startup complete" in machine.log("rabbitmq"), True, SLOW_SECONDS
+        )
 
     def brokers(self, machine):
         command = [self.PROGRAMS / "rabbitmqctl", "cluster_status", "--formatter=json"]
@@ -287,16 +295,16 @@ class RabbitMq(ProgramCase):
         one, other = (self.center.add_agent(name) for name in ("broker1", "broker2"))
         api = Api(other)
         self.start(one)
-        eventually(lambda: api.passing("rabbitmq"), ["broker1"])
+        harness.wait_for_value(lambda: api.passing("rabbitmq"), ["broker1"])
         with self.partition(one):
-            eventually(lambda: api.passing("rabbitmq"), [])
+            harness.wait_for_value(lambda: api.passing("rabbitmq"), [])
             stays(lambda: api.passing("rabbitmq"), [], self.CHECK_TTL_SECONDS)
-        eventually(lambda: api.passing("rabbitmq"), ["broker1"])
+        harness.wait_for_value(lambda: api.passing("rabbitmq"), ["broker1"])
         with self.center.leader_killed():
             self.start(other)
             for machine in (one, other):
                 self.assertEqual(self.brokers(machine), ["rabbit@broker1", "rabbit@broker2"])
-        eventually(lambda: api.passing("rabbitmq"), ["broker1", "broker2"])
+        harness.wait_for_value(lambda: api.passing("rabbitmq"), ["broker1", "broker2"])
         stays(lambda: api.passing("rabbitmq"), ["broker1", "broker2"], self.CHECK_TTL_SECONDS + 5)
 
 
@@ -355,16 +363,16 @@ class HaProxy(ProgramCase):
         self.proxy.write("haproxy.cfg", self.SETTINGS.rstrip(" "))
         command = ["haproxy", "-db", "-f", "haproxy.cfg"]
         self.proxy.start("haproxy", *command, env=environment(self.proxy))
-        eventually(self.servers, instances)
+        harness.wait_for_value(self.servers, instances)
         self.assertEqual({self.ask(8080) for _ in instances}, set(map(str, instances)))
 
         with self.center.leader_killed():
             stays(self.servers, instances, 2 * NODE_TTL_SECONDS)
             Api(other).write(f"/v1/agent/service/deregister/web-{instances.pop()[1]}")
-            eventually(self.servers, instances)
+            harness.wait_for_value(self.servers, instances)
         with self.partition(other):
-            eventually(self.servers, instances[: len(self.PORTS)])
-        eventually(self.servers, instances)
+            harness.wait_for_value(self.servers, instances[: len(self.PORTS)])
+        harness.wait_for_value(self.servers, instances)
         self.assertEqual({self.ask(8080) for _ in instances}, set(map(str, instances)))
 
 
