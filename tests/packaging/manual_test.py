@@ -21,7 +21,7 @@ from tests.packaging.service import BUILD_TREE, build_package, run
 from tests.packaging.upgrade_test import build_release
 
 ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
-LAST_RELEASE = "394bd693"
+LAST_RELEASE = "a5265e36"
 SCRATCH = pathlib.Path("/run/scratch")  # in the test's private /run
 
 
@@ -142,8 +142,6 @@ class Upgrade(OnMachines):
         old = pathlib.Path(given or build_release(LAST_RELEASE, SCRATCH / "release"))
         self.install(old)
         self.write_files()
-        # The service of that release does not start without this option.
-        self.workstation.type(r"printf 'node:\n  data_dir: /var/lib/kvorum\n' >>kvorum.yaml")
         self.start_cluster()
         password = (self.home / "kvorum-setup/admin.password").read_text()
         flags = "--tls --cacert /etc/kvorum/ca.crt --user admin"
@@ -161,13 +159,13 @@ class Upgrade(OnMachines):
         """Takes the leader last, and counts the restarts in a key."""
         for shell in sorted(self.shells, key=lambda each: "master" in each.run("redis-cli role")):
             shell.follow("upgrade.md", heading, "4. Wait until the node has caught up")
-            self.assertEqual("audit.file" in shell.run("redis-cli config get 'audit.*'"), is_new)
+            self.assertEqual("secret_" in shell.run("redis-cli config get 'watch.*'"), is_new)
             shell.type("redis-cli incr restarts")
-            shell.type("redis-cli info raft | grep feature_level", "raft_feature_level:9")
+            shell.type("redis-cli info raft | grep feature_level", "raft_feature_level:10")
 
     def test_a_cluster_is_upgraded_rolled_back_and_upgraded_again(self):
         self.start_old_cluster()
-        self.shells[0].follow("upgrade.md", "Identify your release", "1. Prepare")
+        self.shells[0].follow("upgrade.md", "1. Prepare")
         self.on_each_node("2. Hold the feature level")
         self.replace_each_node("3. Upgrade one node at a time", is_new=True)
         self.replace_each_node("Roll back", is_new=False)
