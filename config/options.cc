@@ -66,9 +66,10 @@ void add_listening(Rows& rows) {
 void add_clients(Rows& rows) {
   Value threads = number(FIELD(server.io_threads), 0, 64);
   threads.config_text = [](const Config& config) { return std::to_string(io_threads_of(config)); };
-  rows.push_back({"server.io_threads", "io-threads", "io-threads", kAtStart, std::move(threads),
-                  "Number of threads that serve client connections. 0 means (cores - 1) / 2, from "
-                  "1 to 8, and at most one thread for each 256 MiB of storage.cache_bytes."});
+  rows.push_back(
+      {"server.io_threads", "io-threads", "io-threads", kAtStart, std::move(threads),
+       "Number of client threads, which serve connections. 0 means (cores - 1) / 2, from "
+       "1 to 8, and at most one thread for each 256 MiB of storage.cache_bytes."});
   rows.push_back(
       {"server.max_clients", "maxclients", "max-clients", kAtRunTime,
        number(FIELD(server.max_clients), 1, 1'000'000),
@@ -150,7 +151,7 @@ void add_consensus(Rows& rows) {
        "that expire, which the two servers store differently."});
   rows.push_back({"raft.tick_ms", "raft.tick_ms", "", kAtStart,
                   number(FIELD(raft.tick_ms), 1, 1000),
-                  "Milliseconds per tick, which is the resolution of Raft's timers."});
+                  "Resolution of Raft's timers, in milliseconds."});
   rows.push_back({"raft.heartbeat_interval_ms", "raft.heartbeat_interval_ms", "", kAtStart,
                   number(FIELD(raft.heartbeat_interval_ms), 1, 60'000),
                   "Milliseconds between the leader's heartbeats."});

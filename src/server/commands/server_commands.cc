@@ -240,7 +240,7 @@ void debug_help(ClientContext& client, Args) {
   static constexpr std::string_view kLines[] = {
       "DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
       "SLEEP <seconds>",
-      "    Stop this client loop for <seconds>. Decimals allowed.",
+      "    Stop this client thread for <seconds>. Decimals allowed.",
       "HELP",
       "    Print this help.",
   };
@@ -298,7 +298,7 @@ constexpr CommandSpec kServerRows[] = {
     container_row(kServerAdmin.with(kLoadingStale), "debug", "1.0.0",
                   "A container for debugging commands"),
     local_row(kServerAdmin, "debug|sleep", 3, "1.0.0", "O(1)",
-              "Stop a client loop for some seconds", "seconds", debug_sleep),
+              "Stop a client thread for some seconds", "seconds", debug_sleep),
     help_row(kServerAdmin, "debug|help", "6.2.0", debug_help),
 };
 
