@@ -46,7 +46,7 @@ server:
   # machine) or yes (everybody).
   #enable_debug_command: no
 
-  # Number of threads that serve client connections. 0 means (cores - 1) / 2, from 1 to 8, and at
+  # Number of client threads, which serve connections. 0 means (cores - 1) / 2, from 1 to 8, and at
   # most one thread for each 256 MiB of storage.cache_bytes.
   #io_threads: 0
 
@@ -272,6 +272,10 @@ dns:
   # Seconds for which resolvers may cache that a record does not exist.
   #negative_ttl: 1
 
+  # Whether priority, weight and ttl in the JSON of an instance apply to its records in dns.domain.
+  # Turn it off if your programs mean something else by these fields.
+  #instance_details: true
+
   # Milliseconds without a leader after which the node answers SERVFAIL.
   #max_stale: 10000
 
@@ -395,7 +399,7 @@ node:
   #rdb_format: redis
 
 raft:
-  # Milliseconds per tick, which is the resolution of Raft's timers.
+  # Resolution of Raft's timers, in milliseconds.
   #tick_ms: 10
 
   # Milliseconds between the leader's heartbeats.
