@@ -10,6 +10,7 @@ import pathlib
 
 FIRST, SECOND, THIRD, FOURTH = ALL = ("b9e1e32", "86fee3a", "394bd693", "a5265e36")
 BEFORE_1_0 = (FIRST, SECOND, THIRD)
+VERSION_OF_FOURTH = "1.0.0"
 NSD_RELOAD = pathlib.Path(__file__).resolve().parents[2] / "dns/nsd_reload.py"
 
 # Replaces each `old` in a file below tests/. The rest of that test runs unchanged.
@@ -27,8 +28,10 @@ LEFT_OUT = (
     r".*/(programs\..*\.redis|clients\.current_commands_of_peers)",
     r".*/cluster\.(elements|events|history|lifetimes|linearizability.*|proxy|queues)",
     r".*/cluster\.(sequential|stream_groups|waiters)",
-    # They test the commit's own packages, benchmarks and lists of options.
-    r".*/((packaging|kubernetes|benchmarks)\..*|docs\.(reference|generated))",
+    # They test the commit's own benchmarks and lists of options.
+    r".*/(benchmarks\..*|docs\.(reference|generated))",
+    # They build a commit from the history, which would be their own or an earlier one.
+    r".*/packaging\.(clone|\w*upgrade|\w+_root|\w+_sudo)",
     # They repeat other tests for a long time, or run those of earlier releases.
     r".*/(process\.torture|cluster\.(crossing_all|crash_points_all|programs_of_.*))",
     # It expects refusals of large transactions. Its successor sets the limits that it tests.
@@ -153,6 +156,8 @@ EDITS = (
          'services()[1], {"consul": [], '),
     # A service can no longer keep an id from another service.
     Edit([FOURTH], "consul/registry_test.py", '(REGISTER, {"Name": "web", "ID": "s"}),', ""),
+    # The package is made from the build of the binary under test.
+    Edit([FOURTH], "packaging/service.py", ".absolute().parent", ".resolve().parent"),
     # Internals: the peer protocol, the dashboard's source, and the wording of the log.
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),

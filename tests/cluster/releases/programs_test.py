@@ -2,6 +2,9 @@
 
 The commit's own CMake files say how each test runs. Only the libraries that inject faults are
 compiled. differences.py lists what is left out or adapted, and why.
+
+With --packaging, it runs the commit's tests of the package, the service, the image and the chart
+instead. They get this tree's build and tools, and keep their own manual and example programs.
 """
 
 import argparse
@@ -9,6 +12,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -17,6 +21,7 @@ from tests.clients import harness
 from tests.cluster.releases import differences
 
 LIBRARY = re.compile(r"^tests/lib(\w+)\.so:", re.MULTILINE)
+PACKAGING = re.compile(r"(packaging|kubernetes)\.")
 
 
 def output(*command, **options):
@@ -50,9 +55,24 @@ def configure(tree, build):
         (build / name).symlink_to(target)
 
 
-def process_tests(commit, build):
+def use_our_packaging(tree):
+    examples = (tree / "tools/examples").rename(tree / "examples")
+    shutil.rmtree(tree / "tools")
+    ignored = shutil.ignore_patterns("examples")
+    shutil.copytree(harness.ROOT / "tools", tree / "tools", symlinks=True, ignore=ignored)
+    examples.rename(tree / "tools/examples")
+    shutil.copy(harness.ROOT / "config/kvorum.yaml", tree / "config")
+    # The manual names the package and the image with their version.
+    old, new = differences.VERSION_OF_FOURTH, output(harness.binary(), "--version").split()[1]
+    for page in (tree / "docs/operations").glob("*.md"):
+        page.write_text(page.read_text().replace(old, new.decode()))
+
+
+def process_tests(commit, build, packaging):
     for test in json.loads(output("ctest", "--test-dir", build, "--show-only=json-v1"))["tests"]:
         if "KVORUM_BINARY=" in str(test["properties"]):
+            if bool(PACKAGING.match(test["name"])) != packaging:
+                continue
             name = f"{commit}/{test['name']}"
             if not any(re.fullmatch(pattern, name) for pattern in differences.LEFT_OUT):
                 yield test["name"]
@@ -61,6 +81,7 @@ def process_tests(commit, build):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commit", choices=differences.ALL)
+    parser.add_argument("--packaging", action="store_true", help="only for version 1.0")
     parser.add_argument("--only", default="", help="a regular expression for the tests' names")
     parser.add_argument("--folder", help="keeps the commit's tree and CTest's logs in this folder")
     arguments = parser.parse_args()
@@ -75,7 +96,9 @@ def main():
         build.mkdir(parents=True, exist_ok=True)
         unpack(arguments.commit, tree)
         configure(tree, build)
-        tests = process_tests(arguments.commit, build)
+        if arguments.packaging:
+            use_our_packaging(tree)
+        tests = process_tests(arguments.commit, build, arguments.packaging)
         names = [name for name in tests if re.search(arguments.only, name)]
         chosen = "^(" + "|".join(map(re.escape, names)) + ")$"
         options = ["--output-on-failure", "--no-tests=error", "--no-label-summary"]
