@@ -140,13 +140,26 @@ install_packages() {
   if [[ ${#missing[@]} -gt 0 ]]; then install_with_apt "${missing[@]}"; fi
 }
 
-# One compiler for each core, and 1 GiB of memory for each compiler.
+# The memory that a build may take. In a container, /proc/meminfo shows the whole machine's.
+usable_mib() {
+  local mib file bytes
+  mib=$(awk '/^MemAvailable/ {print int($2 / 1024)}' "$system_root/proc/meminfo")
+  for file in "$system_root"/sys/fs/cgroup/{memory.max,memory/memory.limit_in_bytes}; do
+    bytes=$(cat "$file" 2>/dev/null) || continue
+    if [[ $bytes =~ ^[0-9]+$ ]] && ((bytes >> 20 < mib)); then mib=$((bytes >> 20)); fi
+  done
+  echo "$mib"
+}
+
+# build_jobs <preset>: one compiler for each core, as far as the memory allows. The server's largest
+# unit takes 1.3 GB, or 2.8 GB in a tree that is configured with KVORUM_SPARE_MEMORY.
 build_jobs() {
-  local cores memory_gib
+  local cores fitting compiler_mib=1536
   cores=$(nproc)
-  memory_gib=$(awk '/^MemAvailable/ {print int($2 / 1048576)}' /proc/meminfo)
-  if [[ $memory_gib -lt 1 ]]; then memory_gib=1; fi
-  echo $((cores < memory_gib ? cores : memory_gib))
+  if grep -qsx 'KVORUM_SPARE_MEMORY:BOOL=ON' "build/$1/CMakeCache.txt"; then compiler_mib=3072; fi
+  fitting=$(($(usable_mib) / compiler_mib))
+  if ((fitting < 1)); then fitting=1; fi
+  echo $((cores < fitting ? cores : fitting))
 }
 
 # quietly <what> <command>...: shows the command's output only when it fails, and where it is while

@@ -10,10 +10,11 @@ import tempfile
 import unittest
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
-REAL = "awk bash cat cut dirname echo env fold grep mkdir mktemp nproc rm sed stat tail xargs"
+REAL = "awk bash cat cut dirname echo env fold grep mkdir mktemp rm sed stat tail xargs"
 FAKES = {
     "id": "echo 1000",
     "uname": "echo x86_64",
+    "nproc": "echo 8",
     "sleep": "",
     "cmake": "",
     "sudo": 'if [[ $1 == env || $1 == rm ]]; then exec "$@"; fi',
@@ -48,6 +49,11 @@ class Quickstart(unittest.TestCase):
             (self.bin / name).symlink_to(shutil.which(name))
         for name, body in FAKES.items():
             self.fake(name, body)
+        self.write("system/proc/meminfo", f"MemAvailable: {64 << 20} kB")
+
+    def write(self, name, line):
+        (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.tree / name).write_text(f"{line}\n")
 
     def fake(self, name, body):
         (self.bin / name).write_text(f'#!/bin/bash\necho "{name} $*" >>calls\n{body}\n')
@@ -174,6 +180,26 @@ class Quickstart(unittest.TestCase):
         self.assertTrue(self.keeps_policy(written=8990, log_ended=9000, dpkg_ran=9000))
         self.assertIn("Unless it is yours", self.output)
         self.assertEqual(self.calls("sudo"), [])
+
+    def compilers(self):
+        self.quickstart()
+        return int(self.calls("cmake")[-1].split()[-1])
+
+    def test_it_starts_no_more_compilers_than_fit_into_memory(self):
+        self.write("system/sys/fs/cgroup/memory.max", "max")
+        self.assertEqual(self.compilers(), 8)
+        self.write("system/proc/meminfo", f"MemAvailable: {6 << 20} kB")
+        self.assertEqual(self.compilers(), 4)
+        self.write("build/release/CMakeCache.txt", "KVORUM_SPARE_MEMORY:BOOL=ON")
+        self.assertEqual(self.compilers(), 2)
+
+    def test_it_keeps_within_the_memory_of_a_container(self):
+        self.write("system/sys/fs/cgroup/memory/memory.limit_in_bytes", (1 << 63) - 4096)
+        self.assertEqual(self.compilers(), 8)
+        self.write("system/sys/fs/cgroup/memory/memory.limit_in_bytes", 4 << 30)
+        self.assertEqual(self.compilers(), 2)
+        self.write("system/sys/fs/cgroup/memory.max", 1 << 30)
+        self.assertEqual(self.compilers(), 1)
 
     def test_it_warns_on_other_processors(self):
         self.fake("uname", "echo aarch64")
