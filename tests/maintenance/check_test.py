@@ -2,6 +2,7 @@
 """`kvorum check`, and whatever else promises to leave a data folder as it is. Every run is also
 checked for changes to the files."""
 
+import re
 import unittest
 
 from tests.clients import harness
@@ -49,6 +50,12 @@ class Check(NodeCase):
         for folder in (self.data / "store", self.backups / "copy", self.backups / "copy/store"):
             self.assertIn("db 0 stream events", self.check(folder, "--keys"))
         self.check(self.backups, status=2)
+
+    def test_it_does_not_count_flushed_keys_that_await_their_removal(self):
+        self.call("EVAL", "for i = 1, 100000 do redis.call('SET', i, i) end", 0)
+        self.call("FLUSHDB", "ASYNC")
+        self.crash()
+        self.assertEqual(re.findall(r"(\d+) keys", self.check(self.data))[-1], "1")
 
     def test_it_finds_a_flipped_bit_in_each_kind_of_file(self):
         self.crash()

@@ -130,8 +130,8 @@ class FolderCheck {
 
   static void report_state(std::string_view part, storage::FrozenStore& store) {
     const storage::AppliedState state = store.view().applied_state();
-    fmt::print("{}: {} keys at entry {}, revision {}\n", part, state.key_count, state.applied.index,
-               state.revision);
+    fmt::print("{}: {} keys at entry {}, revision {}\n", part, count_keys(store.view()),
+               state.applied.index, state.revision);
   }
 
   void show_keys(storage::FrozenStore* store) const {

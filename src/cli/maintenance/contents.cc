@@ -175,6 +175,13 @@ void print_log(const std::string& folder, uint64_t first) {
   }
 }
 
+uint64_t count_keys(storage::View& view) {
+  command::KeyStore keys(view);
+  uint64_t count = 0;
+  for (const uint32_t database : keys.databases().in_use()) count += keys.exact_count(database);
+  return count;
+}
+
 void print_keys(storage::View& view) {
   command::KeyStore keys(view);
   for (const uint32_t database : keys.databases().in_use()) {

@@ -18,5 +18,7 @@ void print_log(const std::string& folder, uint64_t first);
 
 // One line for each key, including those that are due.
 void print_keys(storage::View& view);
+// Without the keys of flushed databases, which the store holds until they are removed in steps.
+uint64_t count_keys(storage::View& view);
 
 }  // namespace kvorum::maintenance
