@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 from tests.clients import harness
+from tests.maintenance.archive_case import status_of
 from tests.maintenance.archive_test import OneNode
 from tests.maintenance.node_case import flip
 
@@ -88,6 +89,14 @@ class Repair(OneNode):
                 fault(*self.strands())
                 self.kvorum("check", self.archive, status=2 if fault is empty_archive else 1)
                 self.expect_repair(self.start(), 1)
+
+    def test_a_kill_before_the_first_base_is_named_as_a_cause(self):
+        cluster = status_of(self.node, "cluster")
+        # A node sends only one base backup at a time.
+        handle = self.call("RAFT", "ARCHIVE", "BASE", cluster, 0)[0]
+        self.start().wait_for("no base backup was taken").kill()
+        self.call("RAFT", "ARCHIVE", "DONE", handle)
+        self.expect_repair(self.start().wait_for("ended before it had taken the first"), 1)
 
     def test_a_log_file_in_the_middle(self):
         running = self.begin("archive")

@@ -248,7 +248,7 @@ class Archiving(OneNode):
         harness.wait_until(
             lambda: self.wal_mib() < 2, "the log is dropped at its limit", pause=0.02
         )
-        self.start().wait_for("has a gap").wait_for("verified")
+        self.start().wait_for("has a gap").wait_for("archive_log_bytes").wait_for("verified")
         self.assertIn(f"--until {second}", self.refusal("--until", lost))
         self.assertEqual(self.restored_value("key"), b"after the gap")
         printed = self.kvorum("events", self.archive, "--from", second, status=1)
@@ -365,6 +365,8 @@ class Archiving(OneNode):
                 self.call("SET", "key", value)
             if value != "a":
                 running = self.start("--keep", "2").wait_for("has a gap").wait_for("verified")
+                self.assertIn("put back from an old copy", running.output())
+                self.assertNotIn("archive_log_bytes", running.output())
             last = self.set(value)
             running.stop()
             self.node.stop()

@@ -151,9 +151,12 @@ class Archiver {
       return false;
     cli::report(fmt::format(
         "the archive has a gap: no node has the log after entry {} any more. The moments from {} "
-        "until the next base backup can't be restored. To outlast longer interruptions, raise "
-        "storage.archive_log_bytes",
-        log_->head().last.index, time_text(log_->head().time)));
+        "until the next base backup can't be restored. {}",
+        log_->head().last.index, time_text(log_->head().time),
+        entries_were_lost_
+            ? "A node has lost entries that are in the archive: was its data folder put back from "
+              "an old copy? The archive still restores them"
+            : "To outlast longer interruptions, raise storage.archive_log_bytes"));
     leave_strand();
     gap_ = true;
     return true;
@@ -212,7 +215,9 @@ class Archiver {
       intact = check_newest_file(newest);
     }
     if (newest.bases.empty() && newest.folder != bases_folder_) {
-      nodes_->report_damage(newest.folder.string() + " has no base backup");
+      nodes_->report_damage(newest.folder.string() +
+                            " has no base backup: it was removed, or the archiver ended before it "
+                            "had taken the first. A new one is taken now");
     }
     if (intact) return std::move(newest);
     nodes_->report_damage(intact.error().message +
@@ -253,6 +258,7 @@ class Archiver {
     exhausted_.clear();
     lacking_ = 0;
     rounds_with_gap_ = 0;
+    entries_were_lost_ = false;
   }
 
   // A single node that was put back from a copy of its folder gives other entries the same ids. So
@@ -263,6 +269,7 @@ class Archiver {
     if (!again || (again->continues && again->records.empty())) return again;
     if (again->continues && header_of(again->records) != head.last_header) {
       again->continues = false;
+      entries_were_lost_ = true;
       return again;
     }
     same_history_ = node_;
@@ -275,6 +282,7 @@ class Archiver {
     if (!block) return try_next_node(block.error().message);
     const bool shorter = block->applied.index < before.last.index && is_up_to_date(*block) &&
                          block->time > before.time + kShorterForMs;
+    entries_were_lost_ |= shorter;
     if (!block->continues || shorter) {
       ++lacking_;
       return try_next_node(links_.log[node_].address() + " no longer has the next entries");
@@ -285,6 +293,7 @@ class Archiver {
     exhausted_.clear();
     lacking_ = 0;
     rounds_with_gap_ = 0;
+    entries_were_lost_ = false;
     const bool more = head->last.index < block->applied.index;
     if (Status stored = store(block->records, *head, more); !stored) {
       return tl::unexpected(stored.error());
@@ -355,7 +364,8 @@ class Archiver {
   cli::Deadline gap_seen_at_{0};
   std::optional<size_t> same_history_;  // the node whose log was last found to continue the archive
   int rounds_with_gap_ = 0;
-  bool gap_ = false;  // the newest strand of the cluster must not be continued
+  bool entries_were_lost_ = false;  // a node's log is shorter than the archive's, or differs
+  bool gap_ = false;                // the newest strand of the cluster must not be continued
 
   std::string complaint_;
   std::optional<Error> refused_;
