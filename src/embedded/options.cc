@@ -17,10 +17,21 @@ constexpr std::string_view kFileOption = "config";
 
 using GivenOptions = std::set<std::string>;
 
+// The program may change its working directory.
+Status make_absolute(std::string& path) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  if (error) return fail("can't find {} ({}): give an absolute path", path, error.message());
+  path = absolute;
+  return ok();
+}
+
 Status load_options_file(const std::string& path, Configuration& into, GivenOptions& given) {
   const auto loaded = config::load_file(path);
   if (!loaded) return fail("{}", fmt::join(loaded.error(), "; "));
-  into = {loaded->config, std::filesystem::absolute(path)};
+  std::string absolute = path;
+  if (Status found = make_absolute(absolute); !found) return found;
+  into = {loaded->config, absolute};
   for (const config::FileEntry& entry : loaded->entries) given.insert(entry.option->path);
   return ok();
 }
@@ -45,8 +56,7 @@ Status adapt_to_library(Config& config, const GivenOptions& given) {
     return fail("a member of a cluster needs a port for the others: set raft.peer_port");
   if (!given.contains("server.port")) config.server.port = 0;
   if (!given.contains("log.level")) config.log.level = LogLevel::kWarning;
-  // The program may change its working directory.
-  config.node.data_dir = std::filesystem::absolute(config.node.data_dir);
+  if (Status found = make_absolute(config.node.data_dir); !found) return found;
   config.embedded.readers = std::clamp(std::thread::hardware_concurrency(), 2U, 32U);
   const config::Errors errors = config::validate(config);
   return errors.empty() ? ok() : fail("{}", fmt::join(errors, "; "));

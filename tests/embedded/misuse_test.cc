@@ -6,6 +6,7 @@
 #include <cfenv>
 #include <clocale>
 #include <csignal>
+#include <filesystem>
 #include <fstream>
 
 #include "child_process.h"
@@ -34,6 +35,17 @@ TEST(Misuse, BadOptionsAndAFolderInUseAreRefused) {
   }
   first.put("a", "1").value();
   EXPECT_TRUE(Node::open(options_in(folder)).ok());
+}
+
+TEST(Misuse, ARelativeFolderInARemovedWorkingDirectoryIsRefused) {
+  const Folder folder;
+  const std::filesystem::path before = std::filesystem::current_path();
+  const std::string removed = folder.path() + "/removed";
+  std::filesystem::create_directory(removed);
+  std::filesystem::current_path(removed);
+  std::filesystem::remove(removed);
+  EXPECT_EQ(code_of(Node::open({{"node.data_dir", "data"}})), Code::kRefused);
+  std::filesystem::current_path(before);
 }
 
 TEST(Misuse, NullPointersGiveErrors) {
