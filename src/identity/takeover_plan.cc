@@ -211,7 +211,8 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
   if (keeps_majority(standings, plan) && may_elect_a_leader(standings, configuration)) {
     return fail(
         "ERR a majority of the voters is running, so nothing is lost: wait for their election, or "
-        "repair the network between them");
+        "repair the network between them. If they elect nobody because a voter is damaged or its "
+        "disk hangs, stop that voter and repeat the command");
   }
   return plan;
 }
