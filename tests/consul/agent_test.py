@@ -6,8 +6,10 @@ import concurrent.futures
 import json
 import pathlib
 import shutil
+import signal
 import socket
 import tempfile
+import threading
 import unittest
 
 from tests.clients import certificates, harness
@@ -359,6 +361,22 @@ class Tokens(Case):
             lambda: ids(self.port.get("/v1/health/service/db", token="admin")), ["b"], WAIT_SECONDS
         )
         self.assertEqual(ids(self.port.get(WEB, token="admin")), ["a"])
+
+    def test_a_new_token_works_as_soon_as_an_outage_ends(self):
+        register(self.local, "web", "a", "web:p", Check=PASSING)
+        failures = self.local.log().count("cannot register")
+        self.port.server.process.send_signal(signal.SIGSTOP)
+        try:
+            harness.wait_until(
+                lambda: self.local.log().count("cannot register") > failures, "it is cut off"
+            )
+            # The member returns while the request waits, and so before the next heartbeat ends.
+            threading.Timer(0.1, self.port.server.process.send_signal, [signal.SIGCONT]).start()
+            reply = self.local.get("/v1/agent/services", token="admin")
+        finally:
+            self.port.server.process.send_signal(signal.SIGCONT)
+        self.assertEqual(reply.status, 200, reply.body)
+        self.assertEqual(list(reply.json), ["a"])
 
     def test_a_token_that_the_cluster_has_not_accepted_leaves_no_check_behind(self):
         planted = {"Name": "web", "ID": "a", "Check": {"CheckID": "planted", "TTL": "1s"}}

@@ -109,19 +109,22 @@ bool LocalRequest::has_permissions() {
   // Any key makes the cluster check the token itself.
   const bool needs_none = needed_.empty();
   if (needs_none) needed_.insert(parts_.registrations.keys().node_key());
-  if (!is_offline_ && parts_.cluster.is_reachable()) {
+  const auto is_unknown = [this](const std::string& key) {
+    return !parts_.permissions.rights_to(request_.token, key);
+  };
+  const std::optional<std::string> refusal = parts_.permissions.refusal_of(request_.token);
+  const bool lacks_answer = !refusal && !needs_none && std::ranges::any_of(needed_, is_unknown);
+  // The cluster may have returned since the last heartbeat, so ask it before giving up.
+  if (!is_offline_ && (parts_.cluster.is_reachable() || lacks_answer)) {
     call_ = parts_.permissions.ask(request_.token, needed_, began_, [this](bool is_answered) {
       is_offline_ = !is_answered;
       serve();
     });
     if (call_) return false;
   }
-  const auto is_unknown = [this](const std::string& key) {
-    return !parts_.permissions.rights_to(request_.token, key);
-  };
-  if (const auto refusal = parts_.permissions.refusal_of(request_.token)) {
+  if (refusal) {
     refuse(403, *refusal);
-  } else if (!needs_none && std::ranges::any_of(needed_, is_unknown)) {
+  } else if (lacks_answer) {
     refuse(500, kNoAnswer);
   }
   return !answered_;

@@ -15,6 +15,7 @@ using consul::agents::kMayWrite;
 
 constexpr std::chrono::seconds kGrantIsFresh{10};
 constexpr std::chrono::milliseconds kAskPatience{2000};
+constexpr std::chrono::milliseconds kOutagePatience{500};
 constexpr size_t kAskedBytesMax = 128 << 10;
 constexpr size_t kTokensMax = 256;
 constexpr size_t kSparePathsMax = 1024;
@@ -47,7 +48,7 @@ std::shared_ptr<Cluster::Call> Permissions::ask(const consul::Token& token,
                         .token = token,
                         .body = [text = consul::text_of(consul::Json(paths))] { return text; },
                         .reply_timeout = kAskPatience,
-                        .patience = kAskPatience},
+                        .patience = cluster_.is_reachable() ? kAskPatience : kOutagePatience},
                        [this, token, paths, then = std::move(done)](const Reply& reply) {
                          if (reply.is_verdict()) take(token, paths, reply);
                          then(reply.is_verdict());
