@@ -197,6 +197,8 @@ TEST_F(AgentFolder, NamesWhatItIgnoresButNoValue) {
             {"node_nme = 1", "node_nme is ignored: kvorum has no such setting"},
             {R"(retry_join = ["provider=aws key=secret"])", "retry_join has an entry that asks"},
             {"verify_incoming = true", "verify_incoming is ignored"},
+            {R"(cert_file = "a")", "cert_file is ignored: give the agent its client certificate"},
+            {R"(tls { defaults { key_file = "a" } })", "tls.defaults.key_file is ignored: give"},
             {"enable_script_checks = true", "enable_script_checks allows scripts only in files"},
             {R"(service { name = "a" prot = 1 })", "service.prot is ignored"},
             {R"(service { name = "a" connect { sidecar_service {} } })", "connect of the service"},

@@ -58,8 +58,10 @@ constexpr std::pair<std::string_view, std::string_view> kIgnoredSettings[] = {
     {"the agent runs no handlers; use `kvorum watch`", "watches"},
     {"the agent logs to standard error", "log syslog enable_syslog"},
     {"the cluster's users decide about permissions", "acl"},
-    {"the agent's own flags set up TLS",
-     "tls cert_file key_file ca_path server_name verify addresses.https"}};
+    {"give the agent its client certificate with --cert and --key",
+     "cert_file key_file tls.defaults.cert_file tls.defaults.key_file tls.internal_rpc.cert_file "
+     "tls.internal_rpc.key_file"},
+    {"the agent's own flags set up TLS", "tls ca_path server_name verify addresses.https"}};
 
 std::string_view why_ignored(std::string_view name) {
   for (size_t end = name.size(); end != 0 && end != name.npos;
