@@ -540,6 +540,11 @@ std::vector<std::string> validate(const Config& config) {
   require(server.requirepass.empty() || !config.redis.protects_default_user,
           "server.requirepass would not replace the passwords of the configured default user: use "
           "ACL SETUSER default resetpass >password");
+  for (const DatabaseLimit& own : config.cache.databases) {
+    require(own.database < server.databases,
+            "cache.databases lists database {}, but server.databases allows only 0 to {}",
+            own.database, server.databases - 1);
+  }
   check_tls(config, errors);
   check_audit(config, errors);
   check_sentinel(config, errors);

@@ -67,4 +67,21 @@ std::optional<std::string> advice_for_other_format(std::string_view text,
       file_name);
 }
 
+std::vector<std::string> traces_of_pasting(std::string_view text, std::string_view file_name) {
+  constexpr std::string_view kNoBreakSpace = "\xc2\xa0";
+  std::vector<std::string> errors;
+  text = without_byte_order_mark(text);
+  for (int number = 1; !text.empty(); ++number) {
+    const std::string_view line = without_blanks(take_line(text));
+    if (line.starts_with("```") || line.starts_with("~~~")) {
+      errors.push_back(
+          fmt::format("{}:{}: this line is a Markdown fence; remove it", file_name, number));
+    } else if (line.find(kNoBreakSpace) < line.find_first_of("#\"'")) {
+      errors.push_back(fmt::format(
+          "{}:{}: this line has a no-break space (U+00A0); use a plain space", file_name, number));
+    }
+  }
+  return errors;
+}
+
 }  // namespace kvorum::config

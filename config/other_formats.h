@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace kvorum::config {
 
@@ -14,5 +15,9 @@ enum class FileFormat : uint8_t { kYaml, kRedisConf };
 // format, or in no known one.
 std::optional<std::string> advice_for_other_format(std::string_view text,
                                                    std::string_view file_name, FileFormat expected);
+
+// Errors for the lines with what a copy from a web page leaves: a Markdown fence, or a no-break
+// space before any quote or comment. A value may contain one, so use it only for a refused file.
+std::vector<std::string> traces_of_pasting(std::string_view text, std::string_view file_name);
 
 }  // namespace kvorum::config

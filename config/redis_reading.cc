@@ -154,7 +154,11 @@ void RedisReading::read_conf(const std::string& path) {
   }
   const Result<std::vector<Directive>> directives = parse_redis_conf(*text, path);
   if (!directives) return errors.push_back(directives.error().message);
+  const auto earlier_errors = std::ssize(errors);
   for (const Directive& directive : *directives) read(directive);
+  if (std::ssize(errors) == earlier_errors) return;
+  const std::vector<std::string> traces = traces_of_pasting(*text, path);
+  errors.insert(errors.begin() + earlier_errors, traces.begin(), traces.end());
 }
 
 void RedisReading::read(const Directive& directive) {

@@ -326,6 +326,8 @@ tl::expected<FileConfig, Errors> load_yaml(std::string_view text, std::string_vi
   } else if (Errors tabs = tabs_in(counted, file_name); !tabs.empty()) {
     errors = std::move(tabs);
   }
+  const Errors traces = traces_of_pasting(counted, file_name);
+  errors.insert(errors.begin(), traces.begin(), traces.end());
   return tl::make_unexpected(std::move(errors));
 }
 

@@ -35,6 +35,20 @@ TEST(Yaml, CallsATabATab) {
   }
 }
 
+TEST(Yaml, NamesWhatWasPastedWithIt) {
+  const auto first_error_of = [](const std::string& text) {
+    const auto loaded = load_yaml(text, "f");
+    return loaded ? "no error" : loaded.error().front();
+  };
+  EXPECT_THAT(first_error_of("```yaml\nserver:\n  port: 1\n```\n"),
+              HasSubstr("f:1: this line is a Markdown fence"));
+  for (const char* text : {"server:\n\u00a0\u00a0port: 1\n", "server:\n  port:\u00a01\n"}) {
+    EXPECT_THAT(first_error_of(text), HasSubstr("f:2: this line has a no-break space"));
+  }
+  EXPECT_THAT(only_error_of("# a\u00a0b\nserver:\n  requirepass: 'a\u00a0b'\n  prot: 1\n"),
+              HasSubstr("unknown option"));
+}
+
 TEST(Yaml, TakesTheSpellingsOfOtherStores) {
   const auto loaded = load_yaml(
       "raft:\n  watch:\n    event_queue_size: 7\n    history: {max_age: 8}\n"

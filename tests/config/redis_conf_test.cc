@@ -136,6 +136,22 @@ TEST_F(RedisOptions, NameAPolicyWithoutConfirmingIt) {
   EXPECT_EQ(config_of({"--cache.max-bytes", "100gb"}).storage.cache_bytes, 0U);
 }
 
+TEST_F(RedisOptions, RefuseALimitForADatabaseThatDoesNotExist) {
+  EXPECT_THAT(run({conf("cache.databases 16:allkeys-lru:1mb")}).errors,
+              HasSubstr("lists database 16, but server.databases allows only 0 to 15"));
+  RuntimeSettings settings(config_of({conf("cache.databases 16:noeviction\ndatabases 17")}));
+  const RuntimeSettings::Pair beyond[] = {{"cache.databases", "17:noeviction"}};
+  EXPECT_FALSE(settings.set(beyond));
+}
+
+TEST_F(RedisOptions, NameWhatWasPastedWithThem) {
+  EXPECT_THAT(run({conf("```conf\nport 7000\n```\n")}).errors,
+              HasSubstr("redis.conf:3: this line is a Markdown fence"));
+  EXPECT_THAT(run({conf("timeout 1\nport\u00a07000\n")}).errors,
+              HasSubstr("redis.conf:2: this line has a no-break space"));
+  EXPECT_EQ(config_of({conf("requirepass a\u00a0b")}).server.requirepass, "a\u00a0b");
+}
+
 TEST_F(RedisOptions, TakeALimitForEachDatabase) {
   const Config config = config_of({conf("cache.databases 3:volatile-ttl:1gb 0:noeviction")});
   EXPECT_THAT(
