@@ -124,6 +124,15 @@ class Containers(unittest.TestCase):
         box.run(*IMAGE.entrypoint, "touch", "/data/a", f"{BITNAMI}/a")
         box.run("ls", "/etc/redis")
 
+    def test_the_default_target_can_read_a_file_in_the_folder_of_redis_tools(self):
+        etc = self.volume(0)
+        (etc / "redis").mkdir(0o770)
+        (etc / "redis/redis.conf").write_text("port 7000")
+        box = self.container({"/etc": etc}, user=0)
+        box.run("sh", "-c", Image().last_run)
+        box.user, box.groups = 999, [999]
+        self.assertEqual(box.run("cat", "/etc/redis/redis.conf"), "port 7000")
+
     def test_it_serves_other_containers_without_a_command_or_a_volume(self):
         box = self.container()
         with self.running(box):

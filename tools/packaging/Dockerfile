@@ -51,6 +51,8 @@ CMD ["redis-server"]
 
 # The last stage is the default target.
 FROM installed AS kvorum
+# redis-tools has closed /etc/redis, where many mount a redis.conf.
+RUN chmod 755 /etc/redis
 # /data is no VOLUME, so that the entry point can tell whether the user has mounted one there.
 USER 999:999
 VOLUME /var/lib/kvorum /var/lib/kvorum-backups
