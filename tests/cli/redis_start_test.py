@@ -321,6 +321,20 @@ class Options(Case):
                     self.assertRegex(str(refused), "^NOAUTH")
                     self.assertEqual(login, "OK")
 
+    def test_a_rewrite_keeps_a_password_that_follows_nopass(self):
+        with Server(kind="kvorum") as server:
+            conf = server.dir / "redis.conf"
+            conf.write_text("requirepass b\nuser default on nopass >a ~* +@all")
+            server.arguments = [str(conf)]
+            server.start()
+            harness.wait_until(lambda: "Ready to accept" in server.log(), "it has loaded")
+            commands = [("AUTH", "a"), ("CONFIG", "SET", "requirepass", "c"), ("CONFIG", "REWRITE")]
+            _, refused, saved = replies(server, commands)
+            self.assertIn("would", str(refused))
+            self.assertEqual(saved, "OK")
+            logins = replies(server.restart(), [("AUTH", each) for each in "abc"])
+            self.assertEqual([each == "OK" for each in logins], [True, False, False])
+
     def test_users_that_are_saved_at_the_same_time_survive_a_restart(self):
         for line, save in (("", ("CONFIG", "REWRITE")), ("aclfile users", ("ACL", "SAVE"))):
             with Server(kind="kvorum") as server, ThreadPoolExecutor(8) as pool:
