@@ -21,8 +21,8 @@ void add_dns(Rows& rows) {
   add("dns.negative_ttl", number(FIELD(dns.negative_ttl_s), 0, kSecondsMax),
       "Seconds for which resolvers may cache that a record does not exist.");
   add("dns.instance_details", yes_no(FIELD(dns.instance_details)),
-      "Whether priority, weight and ttl in the JSON of an instance apply to its records in "
-      "dns.domain. Turn it off if your programs mean something else by these fields.");
+      "Whether priority, weight and ttl in the JSON of an instance apply on the DNS port. "
+      "Turn it off if your programs mean something else by these fields.");
   add("dns.max_stale", number(FIELD(dns.max_stale_ms), 1, kSecondsMax),
       "Milliseconds without a leader after which the node answers SERVFAIL.");
   add("dns.serve_stale", yes_no(FIELD(dns.serve_stale)),

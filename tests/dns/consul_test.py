@@ -80,6 +80,18 @@ class Names(BothPorts):
             resolver.wait(f"web.{DOMAIN}", "A", ["192.0.2.1"])
             self.assertEqual(resolver.outcome("web.service.consul"), "REFUSED")
 
+    def test_without_details_only_the_weights_from_consuls_api_apply(self):
+        self.start("--dns.instance-details", "no", domain="service.consul")
+        self.register("n", "192.0.2.1", Service="web", Port=81, Weights={"Passing": 12})
+        value = '{"host":"192.0.2.2","port":80,"priority":10,"weight":0}'
+        self.client.call("SET", "services/web/a", value)
+
+        def ports():
+            answer = self.resolver.ask("_web._tcp.service.consul", "SRV").answer
+            return sorted((srv.port, srv.priority, srv.weight) for each in answer for srv in each)
+
+        harness.wait_for_value(ports, [(80, 1, 1), (81, 1, 12)], WAIT_SECONDS)
+
     def test_both_domains_follow_one_registry(self):
         self.start()
         self.register("N1", "192.0.2.1", meta={"k": "v"}, Service="web", Port=80, Tags=["V1"])

@@ -205,6 +205,9 @@ class WithoutDetails(WithHttp):
         self.expect(PORTS, "SRV", [f"1 1 80 a.{WEB}."])
         for name, kind in (PORTS, "SRV"), (WEB, "A"):
             self.assertEqual([each.ttl for each in self.resolver.ask(name, kind).answer], [77])
+        self.write("SET", "services/web/b", instance(TWO, priority="high"))
+        checked = self.kvorum("check-dns")
+        self.assertEqual((checked.returncode, checked.stdout), (0, ""))
 
 
 if __name__ == "__main__":

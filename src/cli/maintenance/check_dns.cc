@@ -14,8 +14,8 @@ namespace {
 
 Result<Config> dns_options_of(client::Remote& node) {
   Config config;
-  for (const char* name :
-       {"dns.record_prefix", "dns.domain", "dns.zones", "services.prefix", "services.instances"}) {
+  for (const char* name : {"dns.record_prefix", "dns.domain", "dns.zones", "services.prefix",
+                           "services.instances", "dns.instance_details"}) {
     const auto reply = node.call({"CONFIG", "GET", name});
     if (!reply && reply.error().kind == client::ErrorKind::kDenied) {
       cli::report("the user may not run CONFIG GET, so the default prefixes are assumed");
@@ -26,6 +26,7 @@ Result<Config> dns_options_of(client::Remote& node) {
       config.services.instances = InstanceRule::kAll;  // a node that is not upgraded yet
       continue;
     }
+    if (reply->elements.empty() && std::string_view(name) == "dns.instance_details") continue;
     if (reply->elements.size() != 2) return fail("the server has no option {}", name);
     (void)config::find_path(name)->value.parse(config, reply->elements[1].text);
   }

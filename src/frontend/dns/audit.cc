@@ -19,6 +19,7 @@ struct AuditJudge {
     ParsedRecords parsed = parser.parse(change);
     if (!parsed.problem.empty() || parsed.records.empty()) return std::move(parsed.problem);
     if (settings.place_of(change.item.first)->is_service) {
+      if (!settings.options.instance_details) return {};  // the fields are the program's own
       return client::InstanceDetails::of(change.value).problem;
     }
     const Record& record = parsed.records.front();

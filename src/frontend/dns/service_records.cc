@@ -29,23 +29,6 @@ Record pointer_record(const Settings& settings, const Record& address, const std
   return {owner, KNOT_RRTYPE_PTR, target, {}, in_zone ? Rank::kSpare : Rank::kReverse};
 }
 
-// How resolvers are to use the records of an instance.
-struct Advice {
-  uint16_t priority = 1;
-  uint16_t weight = 1;
-  std::optional<uint32_t> ttl{};
-};
-
-Advice advice_for(const Settings& settings, const client::Record& instance, client::Health health) {
-  // Consul's API writes the JSON itself, so its fields cannot mean something else.
-  if (!settings.options.instance_details && !instance.is_registered) return {};
-  // Consul's clients expect that nothing is cached.
-  const bool is_uncached = instance.is_registered && settings.is_in_consuls_domain;
-  return {instance.priority,
-          health == client::Health::kWarning ? instance.warning_weight : instance.weight,
-          is_uncached ? 0 : instance.dns_ttl_s};
-}
-
 Record port_record(const Advice& advice, uint16_t port, const std::string& target) {
   return {{},
           KNOT_RRTYPE_SRV,
@@ -56,7 +39,9 @@ Record port_record(const Advice& advice, uint16_t port, const std::string& targe
 Result<std::vector<Record>> records_of(const Settings& settings, const client::InstanceName& name,
                                        const client::Record& record, client::Health health) {
   const Endpoint endpoint{record.address_kind, std::string(record.address), record.port};
-  const Advice advice = advice_for(settings, record, health);
+  Advice advice = Advice::for_instance(record, health, settings.options.instance_details);
+  // Consul's clients expect that nothing is cached.
+  if (record.is_registered && settings.is_in_consuls_domain) advice.ttl = 0;
   const std::string& domain = settings.options.domain;
   const Result<ServiceNames> names = ServiceNames::of(name.service, domain);
   if (!names) return tl::unexpected(names.error());
@@ -107,6 +92,13 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
 }
 
 }  // namespace
+
+Advice Advice::for_instance(const client::Record& instance, client::Health health, bool details) {
+  // Consul's API writes the JSON itself, so its fields cannot mean something else.
+  if (!details && !instance.is_registered) return {};
+  const bool warns = health == client::Health::kWarning;
+  return {instance.priority, warns ? instance.warning_weight : instance.weight, instance.dns_ttl_s};
+}
 
 Result<ServiceNames> ServiceNames::of(std::string_view service, std::string_view domain) {
   ServiceNames names{wire_name(fmt::format("{}.{}", service, domain)),

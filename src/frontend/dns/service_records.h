@@ -1,6 +1,7 @@
 // The records of a service's instances (docs/guides/dns.md#services).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -8,6 +9,16 @@
 #include "frontend/dns/records.h"
 
 namespace kvorum::dns {
+
+// How resolvers are to use the records of an instance.
+struct Advice {
+  // `details` is the option dns.instance_details.
+  static Advice for_instance(const client::Record& instance, client::Health health, bool details);
+
+  uint16_t priority = 1;
+  uint16_t weight = 1;
+  std::optional<uint32_t> ttl{};
+};
 
 struct ServiceNames {
   // The error continues a sentence about the key.

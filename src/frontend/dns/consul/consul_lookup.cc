@@ -8,6 +8,7 @@
 #include "base/letter_case.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
+#include "frontend/dns/service_records.h"
 
 namespace kvorum::dns {
 
@@ -191,10 +192,11 @@ ConsulLookup::Found ConsulLookup::find_ports(const Step& step, const ConsulName&
     const std::string target = target_of(instance, address);
     const std::string place = wire_u16(instance.port) + target;
     if (target.empty() || !ports.insert(place).second) return true;
-    const bool warns = scope_->registry.health_of(instance) == client::Health::kWarning;
-    const uint16_t weight = warns ? instance.warning_weight : instance.weight;
+    const Advice advice = Advice::for_instance(instance, scope_->registry.health_of(instance),
+                                               scope_->instance_details);
     const Sections::Mark before = sections_.mark();
-    if (!add(step, KNOT_RRTYPE_SRV, ttl, wire_u16(instance.priority) + wire_u16(weight) + place)) {
+    if (!add(step, KNOT_RRTYPE_SRV, ttl,
+             wire_u16(advice.priority) + wire_u16(advice.weight) + place)) {
       return false;
     }
     const bool is_new = targets.insert(target).second;

@@ -25,6 +25,7 @@ class ConsulLookup {
     const ConsulDomains& domains;
     MaySee may_see;
     bool tcp;
+    bool instance_details = true;  // the option dns.instance_details
   };
 
   // Prepares the records that continue `message`, which has at most answers so far. `name` is

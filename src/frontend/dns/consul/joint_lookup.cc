@@ -88,7 +88,8 @@ ConsulLookup::Found JointLookup::ask_consul(std::string_view name) {
     const Source* source = view_.catalog->source_of(record);
     return source == nullptr || lookup_.is_alive(*source);
   };
-  return consul_.find({*view_.registry, options_, domains_, is_alive, tcp_}, *query_, name,
+  const bool details = settings_.options.instance_details;
+  return consul_.find({*view_.registry, options_, domains_, is_alive, tcp_, details}, *query_, name,
                       message_);
 }
 
