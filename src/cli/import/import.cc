@@ -40,8 +40,9 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
             "Zone file: name of the zone, if the file does not state it");
   flags.add("--ignore-ttls", &options.file.ignore_ttls,
             "Zone file: serve its records with dns.ttl");
-  flags.add("--lenient", &options.file.lenient,
-            "Zone file: also copy records outside the zone, and only warn about hidden ones");
+  flags.add(
+      "--lenient", &options.file.lenient,
+      "Zone file: also copy hidden records and those outside the zone; only warn about DNSSEC");
   flags.add("--only-for", &options.file.only_for,
             "Consul's export: write the keys only for the clients of consul, or only of redis");
   flags.add("--no-verify", &options.no_verify, "Do not compare source and target at the end");

@@ -22,7 +22,8 @@ bool ZoneCopy::accepts(const dns::ZoneRecord& record) {
   const std::string objection = review_.objection_to(record);
   if (objection.empty()) return true;
   if (lenient_ && record.problem.empty()) {
-    report_difference(record.key(prefix_), "it shares its name with a CNAME, so it may be hidden");
+    report_difference(record.key(prefix_),
+                      "it conflicts with another record of its name, so one of them is hidden");
     return true;
   }
   report_.not_copied(record.key(prefix_), objection);
