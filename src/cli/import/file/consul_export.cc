@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "cli/import/file/formats.h"
 #include "cli/printing.h"
 #include "net/base64.h"
@@ -32,13 +33,19 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
   bool null() override { return expect(depth_ >= 2); }
   bool boolean(bool) override { return other_value(); }
   bool number_integer(number_integer_t) override { return other_value(); }
-  bool number_float(number_float_t, const string_t&) override { return other_value(); }
+  bool number_float(number_float_t, const string_t& text) override {
+    if (!is_in("flags")) return other_value();
+    return take_flags(
+        std::string_view(text).substr(0, text.size() - (text.ends_with(".0") ? 2 : 0)));
+  }
   bool binary(binary_t&) override { return other_value(); }
   bool number_unsigned(number_unsigned_t number) override {
-    if (is_in("flags")) entry_.flags = number;
-    return other_value();
+    if (!is_in("flags")) return other_value();
+    entry_.flags = number;
+    return true;
   }
   bool string(string_t& text) override {
+    if (is_in("flags")) return take_flags(text);
     if (is_in("key")) entry_.key.swap(text);
     if (is_in("value")) encoded_.swap(text);
     return expect(depth_ >= 2);
@@ -71,7 +78,16 @@ class ConsulExport final : public std::streambuf, public nlohmann::json::json_sa
   bool is_in(const char* name) const {
     return depth_ == 2 && strcasecmp(member_.c_str(), name) == 0;
   }
-  bool other_value() { return expect(depth_ >= 2 && !is_in("key") && !is_in("value")); }
+  bool other_value() {
+    if (is_in("flags")) return take_flags("");
+    return expect(depth_ >= 2 && !is_in("key") && !is_in("value"));
+  }
+  // Other tools may have written the number as "42" or 42.0.
+  bool take_flags(std::string_view digits) {
+    return parse_number(digits, entry_.flags) ||
+           stop(fail("has invalid flags in its entry {}: write a whole number from 0 to {}",
+                     entries_ + 1, UINT64_MAX));
+  }
   bool descend() { return expect(++depth_ < 64); }
 
   bool expect(bool valid) {
