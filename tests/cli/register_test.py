@@ -266,8 +266,8 @@ class Register(unittest.TestCase):
         for _ in range(2):
             self.call("SET", KEY, "typo")
             self.wait_value(ADDRESS)
-        self.assertNotIn("waiting", self.text("log"))
         self.stop(process)
+        self.assertEqual(self.text("log").count("overwrote another value"), 2)
         self.assertIsNone(self.call("GET", KEY))
 
     def test_after_an_outage_it_does_not_wait_for_the_next_renewal(self):

@@ -140,6 +140,9 @@ Result<bool> Claim::write_registration(bool has_our_value) {
   const auto old = call(set);
   if (!old) return tl::unexpected(old.error());
   if (!ever_held_ && !terms_.overwrites && !old->is_null()) overlap_until_ = now() + kDeployOverlap;
+  if (ever_held_ && replaces && !old->is_null() && old->text != terms_.value) {
+    report_once("overwrote another value");
+  }
   registered_ = replaces || (has_our_value ? old->text == terms_.value : old->is_null());
   return registered_;
 }
