@@ -16,13 +16,12 @@ std::string machine_name() {
   return gethostname(name.data(), name.size()) == 0 ? name.data() : "";
 }
 
-uint64_t raise_descriptor_limit(uint64_t wanted) {
+uint64_t raise_descriptor_limit(uint64_t wanted, HardLimit hard) {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return wanted;
   if (limit.rlim_cur >= wanted || Compartment::current() != nullptr) return limit.rlim_cur;
-  // Only root can raise the hard limit.
   rlimit raised{wanted, std::max<rlim_t>(wanted, limit.rlim_max)};
-  if (setrlimit(RLIMIT_NOFILE, &raised) == 0) return wanted;
+  if (hard == HardLimit::kRaiseAsRoot && setrlimit(RLIMIT_NOFILE, &raised) == 0) return wanted;
   raised = {std::min<rlim_t>(wanted, limit.rlim_max), limit.rlim_max};
   return setrlimit(RLIMIT_NOFILE, &raised) == 0 ? raised.rlim_cur : limit.rlim_cur;
 }

@@ -385,10 +385,6 @@ class Tokens(Case):
         put(self.local, REGISTER, planted, token="db:p")
         self.port.server.start()
         harness.wait_until(lambda: "refuses to register" in self.local.log(), "it is refused")
-        # It checks new tokens only from its next heartbeat on.
-        harness.wait_for_value(
-            lambda: self.local.get("/v1/agent/checks", token="admin").status, 200, WAIT_SECONDS
-        )
         register(self.local, "web", "a", "web:p")
         self.assertEqual(self.local.get("/v1/agent/checks", token="admin").json, {})
 

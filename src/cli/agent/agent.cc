@@ -221,7 +221,7 @@ int run_agent(const Arguments& arguments) {
   if (state->node_name.empty()) state->node_name = consul::agents::machine_host_name();
   if (!files->node_id.empty()) state->node_id = files->node_id;
   options.hosts.push_back(consul::agents::machine_host_name());
-  net::raise_descriptor_limit(kAgentDescriptors);
+  net::raise_descriptor_limit(kAgentDescriptors, net::HardLimit::kKeep);
   // It reloads under nohup too.
   std::signal(SIGHUP, SIG_DFL);
   Agent agent(options, std::move(*files), std::move(*remote), std::move(*settings),

@@ -23,7 +23,8 @@ constexpr std::string_view kTooManyClients = "-ERR max number of clients reached
 }  // namespace
 
 uint32_t make_room_for_clients(uint32_t clients) {
-  const uint64_t limit = net::raise_descriptor_limit(clients + kReservedDescriptors);
+  const uint64_t limit =
+      net::raise_descriptor_limit(clients + kReservedDescriptors, net::HardLimit::kRaiseAsRoot);
   // If the limit is very low, clients get half of it.
   const uint64_t room = std::max(limit - std::min(limit, kReservedDescriptors), limit / 2);
   return static_cast<uint32_t>(std::min<uint64_t>(clients, room));
