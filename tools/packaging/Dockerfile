@@ -10,7 +10,8 @@ COPY . .
 # For `kvorum --version`: --build-arg KVORUM_COMMIT=$(git rev-parse --short=12 HEAD)
 ARG KVORUM_COMMIT
 RUN cmake --preset release -DKVORUM_TESTS=OFF -DKVORUM_BENCHMARKS=OFF && \
-    cmake --build --preset release --target package -j "$(nproc)"
+    cmake --build --preset release --target package \
+        -j "$(bash -c '. tools/common.sh && build_jobs release')"
 
 FROM debian:12-slim AS installed
 # The user has a fixed id, so that later images can read existing volumes.
