@@ -272,8 +272,8 @@ dns:
   # Seconds for which resolvers may cache that a record does not exist.
   #negative_ttl: 1
 
-  # Whether priority, weight and ttl in the JSON of an instance apply to its records in dns.domain.
-  # Turn it off if your programs mean something else by these fields.
+  # Whether priority, weight and ttl in the JSON of an instance apply on the DNS port. Turn it off
+  # if your programs mean something else by these fields.
   #instance_details: true
 
   # Milliseconds without a leader after which the node answers SERVFAIL.
