@@ -40,10 +40,10 @@ std::optional<std::string> decode_base64(std::string_view text) {
     piece = text.substr(0, kGroupsAtOnce * 4);
     text.remove_prefix(piece.size());
     piece.resize((piece.size() + 3) / 4 * 4, 'A');
-    const int digits = static_cast<int>(piece.size());
+    const int decoded = EVP_DecodeBlock(out, unsigned_data(piece), static_cast<int>(piece.size()));
     // The result is shorter if OpenSSL has skipped blanks.
-    if (EVP_DecodeBlock(out, unsigned_data(piece), digits) != digits / 4 * 3) return std::nullopt;
-    out += digits / 4 * 3;
+    if (decoded != static_cast<int>(piece.size() / 4 * 3)) return std::nullopt;
+    out += decoded;
   }
   bytes.resize(size);
   return bytes;
