@@ -24,10 +24,10 @@ class Import(unittest.TestCase):
         self.server = self.agent.server
         self.call = self.enterContext(self.server.client()).call
 
-    def load(self, *flags, status=0):
+    def load(self, *flags, status=0, export=EXPORT):
         nodes = f"127.0.0.1:{self.server.port}"
         command = [self.server.command()[0], "import", "-", "--nodes", nodes, "--merge", *flags]
-        done = subprocess.run(command, input=json.dumps(EXPORT), capture_output=True, text=True)
+        done = subprocess.run(command, input=json.dumps(export), capture_output=True, text=True)
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stderr
 
@@ -41,6 +41,11 @@ class Import(unittest.TestCase):
         self.assertIn("under c:kv/", self.load())
         self.assertEqual(self.exported(), EXPORT)
         self.assertEqual(self.call("MGET", "app/limit", "app/flagged"), [b"20", b"\0\xff"])
+
+    def test_flags_may_be_text_or_have_a_point(self):
+        self.start()
+        self.load(export=[{"key": "a", "flags": "42"}, {"key": "b", "flags": 43.0}])
+        self.assertEqual([each["flags"] for each in self.exported()], [42, 43])
 
     def test_entries_are_replaced_but_stay_locked(self):
         self.start()

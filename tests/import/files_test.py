@@ -181,9 +181,6 @@ class Files(WatchCase):
         self.expect_no_change(b"[1]", "entry 1")
         for flags in "-1", "1.5", str(2**64), '"x"', "true", "[]":
             self.expect_no_change(b'[{"key":"a","flags":%s}]' % flags.encode(), "invalid flags")
-        for flags in b'"42"', b"42.0":
-            said = self.load(b'[{"key":"a","flags":%s}]' % flags, "--merge")
-            self.assertIn("the flags of 1 keys", said)
         self.expect_no_change(b"[]", "has no key")
         self.load(text.encode(), "--merge")
         self.assertIn("with /app", self.kvorum("import", "file?prefix=/app", "--replace", status=1))
