@@ -158,6 +158,11 @@ EDITS = (
     Edit([FOURTH], "consul/registry_test.py", '(REGISTER, {"Name": "web", "ID": "s"}),', ""),
     # The package is made from the build of the binary under test.
     Edit([FOURTH], "packaging/service.py", ".absolute().parent", ".resolve().parent"),
+    # Internals: the default image extends another stage, and the log of apt has a title.
+    Edit([FOURTH], "packaging/image.py", '.rpartition("\\nFROM ")[2]',
+         '.split("\\nFROM ")\n        stage = stage[2] + stage[-1]'),
+    Edit([FOURTH], "packaging/quickstart_test.py", 'self.log.read_text(), "chatter',
+         'self.log.read_text().partition("\\n")[2], "chatter'),
     # Internals: the peer protocol, the dashboard's source, and the wording of the log.
     without([FIRST], "cluster/membership_test.py", "a_late_request_to_join"),
     without([FIRST], "cluster/membership_test.py", "a_node_of_another_cluster"),
