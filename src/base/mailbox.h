@@ -1,6 +1,6 @@
-// Mailbox<T>: passes work from one stage to another. It has many producers and one
-// consumer, which drains it as a batch, and its size in bytes is limited. Posting wakes the
-// consumer's host through the Waker, which alone determines where a stage runs.
+// Mailbox<T>: passes work from one stage to another. It has many producers and one consumer, which
+// drains it as a batch, and its size in bytes is limited. Posting wakes the consumer's host through
+// the Waker, which alone determines where a stage runs.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// The part of KeyStore that takes over the keys of earlier versions (docs/internals/databases.md).
+// The part of KeyStore that takes over earlier versions' keys (docs/operations/before-1.0.md).
 
 #include <utility>
 #include <vector>
