@@ -154,8 +154,14 @@ EDITS = (
          'services").json, {"consul": [], '),
     Edit([FOURTH], "consul/registry_failover_test.py", "services()[1], {",
          'services()[1], {"consul": [], '),
+    Edit([FOURTH], "../docs/guides/from-consul.md", '{"db":[],', '{"consul":[],"db":[],'),
+    # A JSON object of /api/services has a further member.
+    Edit([FOURTH], "../docs/reference/http.md", '{"total":1,"rows"',
+         '{"total":1,"failing":0,"rows"'),
     # A service can no longer keep an id from another service.
     Edit([FOURTH], "consul/registry_test.py", '(REGISTER, {"Name": "web", "ID": "s"}),', ""),
+    # It compares the binary's version with that of its own chart.
+    without([FOURTH], "process/version_test.py", "the_chart_and_the_package"),
     # The package is made from the build of the binary under test.
     Edit([FOURTH], "packaging/service.py", ".absolute().parent", ".resolve().parent"),
     # Internals: the default image extends another stage, and the log of apt has a title.
