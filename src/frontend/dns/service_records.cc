@@ -29,19 +29,20 @@ Record pointer_record(const Settings& settings, const Record& address, const std
   return {owner, KNOT_RRTYPE_PTR, target, {}, in_zone ? Rank::kSpare : Rank::kReverse};
 }
 
-Record port_record(const Advice& advice, uint16_t port, const std::string& target) {
+Record port_record(const ResolverHints& hints, uint16_t port, const std::string& target) {
   return {{},
           KNOT_RRTYPE_SRV,
-          wire_u16(advice.priority) + wire_u16(advice.weight) + wire_u16(port) + target};
+          wire_u16(hints.priority) + wire_u16(hints.weight) + wire_u16(port) + target};
 }
 
 // An address comes before the records that depend on it.
 Result<std::vector<Record>> records_of(const Settings& settings, const client::InstanceName& name,
                                        const client::Record& record, client::Health health) {
   const Endpoint endpoint{record.address_kind, std::string(record.address), record.port};
-  Advice advice = Advice::for_instance(record, health, settings.options.instance_details);
+  ResolverHints hints =
+      ResolverHints::for_instance(record, health, settings.options.instance_details);
   // Consul's clients expect that nothing is cached.
-  if (record.is_registered && settings.is_in_consuls_domain) advice.ttl = 0;
+  if (record.is_registered && settings.is_in_consuls_domain) hints.ttl = 0;
   const std::string& domain = settings.options.domain;
   const Result<ServiceNames> names = ServiceNames::of(name.service, domain);
   if (!names) return tl::unexpected(names.error());
@@ -60,13 +61,13 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   std::vector<Record> records;
   const auto add = [&](const std::string& owner, const Record& like, Rank rank) {
     if (owner.empty() || (like.type == KNOT_RRTYPE_SRV && endpoint.port == 0)) return;
-    records.push_back({owner, like.type, like.data, advice.ttl, rank});
+    records.push_back({owner, like.type, like.data, hints.ttl, rank});
   };
   const Record address = address_record(endpoint);
   if (address.data.empty()) return fail("has a host name that DNS cannot carry");
   const bool is_host = address.type == kHostAlias;
   const std::string& target = is_host ? address.data : plain.empty() ? literal : plain;
-  const Record port = port_record(advice, record.port, target);
+  const Record port = port_record(hints, record.port, target);
   if (!is_host || settings.layout.rule != InstanceRule::kPlain) {
     add(names->addresses, address, Rank::kOwn);
     add(plain, address, Rank::kOwn);
@@ -86,14 +87,15 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
     add(wire_name(fmt::format("_{}._{}.{}", name.service, tag, domain)), port, Rank::kSpare);
   }
   if (!is_host) {
-    records.emplace_back(pointer_record(settings, address, target)).ttl = advice.ttl;
+    records.emplace_back(pointer_record(settings, address, target)).ttl = hints.ttl;
   }
   return records;
 }
 
 }  // namespace
 
-Advice Advice::for_instance(const client::Record& instance, client::Health health, bool details) {
+ResolverHints ResolverHints::for_instance(const client::Record& instance, client::Health health,
+                                          bool details) {
   // Consul's API writes the JSON itself, so its fields cannot mean something else.
   if (!details && !instance.is_registered) return {};
   const bool warns = health == client::Health::kWarning;

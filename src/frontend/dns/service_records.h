@@ -11,9 +11,10 @@
 namespace kvorum::dns {
 
 // How resolvers are to use the records of an instance.
-struct Advice {
+struct ResolverHints {
   // `details` is the option dns.instance_details.
-  static Advice for_instance(const client::Record& instance, client::Health health, bool details);
+  static ResolverHints for_instance(const client::Record& instance, client::Health health,
+                                    bool details);
 
   uint16_t priority = 1;
   uint16_t weight = 1;

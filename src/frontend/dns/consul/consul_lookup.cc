@@ -192,11 +192,11 @@ ConsulLookup::Found ConsulLookup::find_ports(const Step& step, const ConsulName&
     const std::string target = target_of(instance, address);
     const std::string place = wire_u16(instance.port) + target;
     if (target.empty() || !ports.insert(place).second) return true;
-    const Advice advice = Advice::for_instance(instance, scope_->registry.health_of(instance),
-                                               scope_->instance_details);
+    const ResolverHints hints = ResolverHints::for_instance(
+        instance, scope_->registry.health_of(instance), scope_->instance_details);
     const Sections::Mark before = sections_.mark();
     if (!add(step, KNOT_RRTYPE_SRV, ttl,
-             wire_u16(advice.priority) + wire_u16(advice.weight) + place)) {
+             wire_u16(hints.priority) + wire_u16(hints.weight) + place)) {
       return false;
     }
     const bool is_new = targets.insert(target).second;
