@@ -5,6 +5,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/letter_case.h"
+
 namespace kvorum {
 
 Glob::Glob(std::string_view pattern, bool ignore_case) : ignore_case_(ignore_case) {
@@ -31,7 +33,7 @@ Glob::Glob(std::string_view pattern, bool ignore_case) : ignore_case_(ignore_cas
 }
 
 uint8_t Glob::fold(uint8_t byte) const {
-  return ignore_case_ && byte >= 'A' && byte <= 'Z' ? static_cast<uint8_t>(byte + 32) : byte;
+  return ignore_case_ ? static_cast<uint8_t>(lower_letter(static_cast<char>(byte))) : byte;
 }
 
 void Glob::add_literal(uint8_t byte) {

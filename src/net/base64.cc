@@ -35,11 +35,11 @@ std::optional<std::string> decode_base64(std::string_view text) {
   const size_t size = text.size() * 3 / 4;
   std::string bytes((text.size() + 3) / 4 * 3, '\0');
   auto* out = reinterpret_cast<uint8_t*>(bytes.data());
-  std::string piece;
+  std::string padded;
   while (!text.empty()) {
-    piece = text.substr(0, kGroupsAtOnce * 4);
+    std::string_view piece = text.substr(0, kGroupsAtOnce * 4);
     text.remove_prefix(piece.size());
-    piece.resize((piece.size() + 3) / 4 * 4, 'A');
+    if (piece.size() % 4 != 0) piece = padded.assign(piece).append(4 - piece.size() % 4, 'A');
     const int decoded = EVP_DecodeBlock(out, unsigned_data(piece), static_cast<int>(piece.size()));
     // The result is shorter if OpenSSL has skipped blanks.
     if (decoded != static_cast<int>(piece.size() / 4 * 3)) return std::nullopt;
