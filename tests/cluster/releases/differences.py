@@ -22,6 +22,10 @@ def without(commits, file, case):
     return Edit(commits, file, f"def test_{case}", f"def left_out_{case}")
 
 
+# These files below tests/ replace the commit's own. The first library for disk faults intercepts
+# only fsync and fdatasync, and misses the asynchronous writes of the log.
+REPLACED = {FIRST: ["cluster/disk_faults.cc"]}
+
 # Regular expressions for <commit>/<name of a test>.
 LEFT_OUT = (
     # They start no kvorum: control runs against Redis, and tests of the checkers.

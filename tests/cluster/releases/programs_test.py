@@ -34,6 +34,8 @@ def unpack(commit, tree):
     except subprocess.CalledProcessError:
         harness.missing(f"the history with commit {commit} (`git fetch --unshallow`)")
     output("tar", "-x", "-C", tree, input=archive)
+    for file in differences.REPLACED.get(commit, ()):
+        shutil.copy(harness.ROOT / "tests" / file, tree / "tests" / file)
     for edit in differences.EDITS:
         if commit in edit.commits:
             file = tree / "tests" / edit.file
