@@ -144,6 +144,8 @@ EDITS = (
     Edit([SECOND], "hostile/sessions_test.py", '"FLUSHDB", ', '"FLUSHDB", "DELALL", '),
     Edit([SECOND], "hostile/sessions_test.py", 'client.call("GET", "kept")',
          'client.call("GET", "kept") or client.pipeline([("SELECT", 1), ("GET", "kept")])[1]'),
+    # The list also has CLIENT CONSUL, which cannot succeed without consul.port.
+    Edit([THIRD, FOURTH], "cluster/all_commands_test.py", "acl|save ", "acl|save client|consul "),
     # Watchers now share the bytes of an event, so it takes a larger one to exceed the budget.
     Edit([THIRD, FOURTH], "http/limits_test.py",
          'for _ in range(4):\n            self.redis.call("SET", "event", bytes(MIB // 2))',
