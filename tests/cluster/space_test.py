@@ -70,6 +70,12 @@ def lacks_space(reply):
     return isinstance(reply, harness.ReplyError) and "NOSPACE" in str(reply)
 
 
+def is_loading(node):
+    with contextlib.suppress(OSError), harness.Client(node.port) as client:
+        client.send("PING")
+        return str(client.reply()).startswith("LOADING")
+
+
 def wait_writable(node):
     write = [("SET", "writable", NOISE[:1000]), ("DEL", "writable")]
     what = f"node {node.name} takes writes"
@@ -251,8 +257,9 @@ class Directed(unittest.TestCase):
 class Clients:
     """Sends random commands to random nodes, and knows which keys exist."""
 
-    def __init__(self, cluster, choices):
+    def __init__(self, cluster, choices, outgrown):
         self.cluster, self.choices = cluster, choices
+        self.outgrown = outgrown  # the node whose disk is much smaller than the others, or None
         self.keys = []  # exist, without a near deadline
         self.absent = set()
         self.names = (f"key{number}:" for number in range(1 << 30))
@@ -325,7 +332,11 @@ class Clients:
         for node in chosen:
             node.launch()
         for node in chosen:
-            harness.wait_until(node.ready, f"node {node.name} answers PING", SECONDS)
+            harness.wait_until(lambda: self.is_back(node), f"node {node.name} is back", SECONDS)
+
+    def is_back(self, node):
+        """A follower that the data has outgrown keeps loading until enough of it is removed."""
+        return node.ready() or (node is self.outgrown and is_loading(node))
 
     def step(self):
         steps = [self.grow, self.copy, self.copy_in_script, self.give_deadlines, self.delete]
@@ -354,7 +365,7 @@ class Random(unittest.TestCase):
             disks = [230 if at == seed % 3 else choices.choice([520, 800]) for at in range(3)]
             machines = [(disk, memory) for disk, (_, memory) in zip(disks, machines)]
         with capped_cluster(machines) as cluster:
-            clients = Clients(cluster, choices)
+            clients = Clients(cluster, choices, cluster.nodes[seed % 3] if is_lopsided else None)
             while clients.refused == 0:
                 clients.step()
             for _ in range(12):
@@ -364,7 +375,7 @@ class Random(unittest.TestCase):
                     for node in cluster.nodes:
                         step(node)
                 for node in cluster.nodes:
-                    if node.name != seed % 3:
+                    if node is not clients.outgrown:
                         harness.wait_until(node.ready, "the majority is back", SECONDS)
             clients.check()
             clients.remove([("FLUSHALL",)])
