@@ -5,6 +5,7 @@ import base64
 import concurrent.futures
 import json
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -253,7 +254,8 @@ class Forwarding(Case):
             self.assertEqual({watcher.result().body for watcher in watchers}, {b"after"})
         self.assertEqual([base64.b64decode(each["Value"]) for each in entries], [value] * 40)
         self.assert_refused(agent.put("/v1/kv/huge", bytes(2 << 20)), 413, "too large")
-        if b"__asan_init" not in pathlib.Path(harness.binary()).read_bytes():
+        # The shadow memory of a sanitizer would count too.
+        if not re.search(b"__[at]san_init", pathlib.Path(harness.binary()).read_bytes()):
             self.assertLess(agent.peak_mib(), 32)
 
     def test_it_moves_on_when_its_member_fails(self):
