@@ -97,7 +97,7 @@ foreach(commit b9e1e32 86fee3a 394bd693 a5265e36)
 endforeach()
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cluster.programs_of_a5265e36_packaging SCRIPT releases/programs_test.py
-    ARGUMENTS a5265e36 --packaging SECONDS 1300 LOAD 2 TIMEOUT 7200 LABELS cluster release)
+    ARGUMENTS a5265e36 --packaging SECONDS 1300 LOAD 2 TIMEOUT 7200 LABELS packaging release)
 endif()
 
 kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py SECONDS 6 LOAD 3 LABELS cluster
