@@ -12,6 +12,8 @@ kvorum_process_test(dns.updates SCRIPT updates_test.py SECONDS 20 LABELS dns lon
   IN_CI_WITH address thread)
 kvorum_process_test(dns.consul SCRIPT consul_test.py SECONDS 10 LABELS dns consul
   IN_CI_WITH address)
+kvorum_process_test(dns.consul_haproxy SCRIPT consul_haproxy_test.py LABELS dns consul long
+  IN_CI_WITH address)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(dns.consul_compare SCRIPT consul_compare_test.py LABELS dns consul release)
   kvorum_process_test(dns.haproxy SCRIPT haproxy_test.py LABELS dns long)

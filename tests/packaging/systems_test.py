@@ -18,6 +18,7 @@ from tests.packaging.roots import bootstrap, in_namespaces
 from tests.packaging.service import run
 
 PROMPT = b"[sudo] password for"
+CTEST_LOG = "build/test-all/Testing/Temporary/LastTest.log"
 # A process under chroot may not create user namespaces, which some tests need.
 ENTER = 'cd "$0" && pivot_root . mnt && umount --lazy /mnt && exec "$@"'
 
@@ -65,6 +66,9 @@ class System:
         run("git", "clone", harness.ROOT.as_uri(), self.root / self.home / "kvorum")
         run("chroot", self.root, "chown", "-R", f"{self.user}:", f"/{self.home}")
 
+    def read(self, path):
+        return (self.root / self.home / "kvorum" / path).read_text(errors="replace")
+
     def type(self, line, until=None):
         """Runs a line on a terminal in the clone, and types the password when sudo asks. Returns
         the output. The line must succeed, or print `until`."""
@@ -106,6 +110,8 @@ def test(folder, options):
         checks.contains("GET", system.type(f"redis-cli -p {port} get hello"), '"world"')
         del system.environment["KVORUM_PORT"]
         checks.contains("the tests pass", system.type("tools/test"), "100% tests passed")
+        missing = re.findall("skipped: (.*) is not installed", system.read(CTEST_LOG))
+        checks.equal("tools/test installs all that its tests need", missing, [])
     return checks.finish()
 
 
