@@ -40,8 +40,9 @@ class Revocation(unittest.TestCase):
         early = {
             (user, number): self.connect(self.late, user)
             for user in ("admin", "deleted", "narrowed", "rotated")
-            for number in range(4)
+            for number in range(5)
         }
+        self.admin.call("RPUSH", "jobs", "first", "second")
         for client in early.values():
             client.call("GET", "anything")
         self.cluster.one_way(self.leader, self.late)
@@ -55,9 +56,11 @@ class Revocation(unittest.TestCase):
             (early["deleted", 0], ("SET", "forbidden:deleted", 1), "closed"),
             (early["deleted", 1], ("ACL", "SETUSER", "forbidden", *EVERYTHING), "NOAUTH|closed"),
             (early["deleted", 2], ("RAFT", "DEMOTE", self.late.id), "NOAUTH|closed"),
+            (early["deleted", 3], ("BLPOP", "jobs", 0), "closed"),
             (early["narrowed", 0], ("SET", "forbidden:narrowed", 1), "NOPERM"),
             (early["narrowed", 1], script, ".*ACL failure"),
             (early["narrowed", 2], ("RAFT", "DEMOTE", self.late.id), "NOPERM"),
+            (early["narrowed", 4], ("BLPOP", "jobs", 0), "UNBLOCKED"),
             (self.connect(self.late, "rotated"), ("SET", "forbidden:login", 1), "closed"),
             (self.connect(self.late), ("SET", "forbidden:stranger", 1), "NOAUTH"),
             (self.connect(self.late), ("CONFIG", "SET", "requirepass", ""), "NOAUTH"),
@@ -73,6 +76,7 @@ class Revocation(unittest.TestCase):
         for client, command, expected in attempts:
             self.assertRegex(outcome(client), f"^({expected})", command)
         self.assertEqual(self.admin.call("KEYS", "forbidden*"), [])
+        self.assertEqual(self.admin.call("LLEN", "jobs"), 2)
         self.assertNotIn(b"forbidden", self.admin.call("ACL", "USERS"))
         self.assertEqual(repr(self.admin.call("RAFT", "MEMBERS")).count("'voter'"), 3)
         self.assertRaisesRegex(harness.ReplyError, "NOAUTH", self.leader.call, "GET", "last")

@@ -67,6 +67,12 @@ bool failed_without_effect(const WriteReply& reply) {
   return reply.bytes.find("nothing was written") != std::string_view::npos;
 }
 
+// The users had changed when the try was executed, so it did nothing. The loop learns of that
+// change before the outcome, and ends the wait as it does for a client without a try in flight.
+bool is_forbidden(std::string_view reply) {
+  return reply.starts_with("-NOAUTH") || reply.starts_with("-NOPERM");
+}
+
 // The elements may have become too long for this try's log entry. Then nothing was removed.
 bool found_nothing(std::string_view reply) {
   return is_null_reply(reply) || reply == kWithdrawnReply ||
@@ -316,7 +322,8 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
     chains_.move_tried();
   }
   const bool in_vain = std::exchange(taker.withdrawn, false) || found_nothing(reply.bytes) ||
-                       (taker.early && failed_without_effect(reply));
+                       (taker.early && failed_without_effect(reply)) ||
+                       (taker.cancelled && is_forbidden(reply.bytes));
   if (in_vain && !taker.cancelled) {
     lines_.end_try(number);
     return exchange_.announce(number);
