@@ -23,6 +23,9 @@ CONTROLLERS = [
     *["statefulset", "endpointslice", "disruption", "serviceaccount", "garbagecollector"],
     *["persistentvolume-binder", "pvc-protection"],
 ]
+# The scheduler of Kubernetes 1.34 can miss that a pod's claim has got its volume. By default, it
+# then tries the pod again only after five minutes.
+RETRY_SOON = "--pod-max-in-unschedulable-pods-duration=5s"
 GROUPS = {
     "cronjobs": "apis/batch/v1",
     "statefulsets": "apis/apps/v1",
@@ -65,7 +68,7 @@ class ControlPlane:
         self.start_api_server()
         self.write_kubeconfig(self.kubeconfig, "default")
         common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
-        self.launch(self.programs / "kube-scheduler", *common)
+        self.launch(self.programs / "kube-scheduler", *common, RETRY_SOON)
         self.launch(
             self.programs / "kube-controller-manager",
             *common,

@@ -104,3 +104,6 @@ class Kubelet:
         for event in self.api.list("events")[-40:]:
             if event["type"] != "Normal" and "unbound immediate" not in event["message"]:
                 print(f"--- {event['involvedObject']['name']}: {event['message']}")
+        for manifest in self.api.list("pods"):
+            if "nodeName" not in manifest["spec"]:
+                print(f"--- {manifest['metadata']['name']} has no machine: {manifest['status']}")

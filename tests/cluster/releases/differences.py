@@ -170,6 +170,9 @@ EDITS = (
     without([FOURTH], "process/version_test.py", "the_chart_and_the_package"),
     # The package is made from the build of the binary under test.
     Edit([FOURTH], "packaging/service.py", ".absolute().parent", ".resolve().parent"),
+    # It works around a fault of the Kubernetes scheduler, as kubernetes/control_plane.py does.
+    Edit([FOURTH], "kubernetes/control_plane.py", '"kube-scheduler", *common',
+         '"kube-scheduler", *common, "--pod-max-in-unschedulable-pods-duration=5s"'),
     # Internals: the default image extends another stage, and the log of apt has a title.
     Edit([FOURTH], "packaging/image.py", '.rpartition("\\nFROM ")[2]',
          '.split("\\nFROM ")\n        stage = stage[2] + stage[-1]'),
