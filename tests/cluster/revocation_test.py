@@ -81,6 +81,24 @@ class Revocation(unittest.TestCase):
         self.assertEqual(repr(self.admin.call("RAFT", "MEMBERS")).count("'voter'"), 3)
         self.assertRaisesRegex(harness.ReplyError, "NOAUTH", self.leader.call, "GET", "last")
 
+    def test_a_refused_pop_is_unblocked_although_its_member_never_sees_the_narrower_rights(self):
+        self.start(OPTIONS, ["app"])
+        self.admin.call("RPUSH", "jobs", "first")
+        client, marker = self.connect(self.late, "app"), self.connect(self.late, "admin")
+        for number in range(10):  # the member often learns of both changes at once
+            client.call("GET", "anything")
+            self.cluster.one_way(self.leader, self.late)
+            self.admin.call("ACL", "SETUSER", "app", "resetkeys")
+            client.send("BLPOP", "jobs", 0)
+            harness.wait_until(lambda: b"flags=b" in marker.call("CLIENT", "LIST"), "it waits")
+            marker.send("SET", number, 1)
+            harness.wait_until(lambda key=number: self.admin.call("EXISTS", key), "it is forwarded")
+            self.admin.call("ACL", "SETUSER", "app", "~*")
+            self.cluster.heal()
+            self.assertRegex(outcome(client), "^UNBLOCKED")
+            self.assertEqual(outcome(marker), "OK")
+        self.assertEqual(client.call("LLEN", "jobs"), 1)
+
     def test_a_member_that_knows_of_newer_users_authorises_nothing_while_it_has_a_leader(self):
         slow = ["--raft.snapshot-bytes-per-second", "1MiB", "--raft.max-tail-bytes", "4MiB"]
         self.start([*slow, "--server.request-timeout-ms", "2000"], ["deleted"])

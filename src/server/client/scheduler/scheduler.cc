@@ -138,6 +138,12 @@ void Scheduler::finish(RequestId request, std::string reply) {
   host_.post_reply(request, std::move(reply));
 }
 
+void Scheduler::finish_cancelled(RequestId request, Cancel why) {
+  if (Wait* const wait = find(request))
+    wait->cancelled = std::max(why, wait->cancelled.value_or(why));
+  finish_cancelled(request);
+}
+
 void Scheduler::finish_cancelled(RequestId request) {
   const Wait* const wait = find(request);
   if (wait == nullptr) return;

@@ -95,6 +95,7 @@ class Scheduler {
   // These do nothing if the request has ended.
   void finish(RequestId request, std::string reply);
   void finish_cancelled(RequestId request);
+  void finish_cancelled(RequestId request, Cancel why);  // a reason that cancel() may not have had
   // Call this when a request that holds up its session gets its reply.
   void note_reply(const Session& session) { release(session.slot); }
 

@@ -67,8 +67,7 @@ bool failed_without_effect(const WriteReply& reply) {
   return reply.bytes.find("nothing was written") != std::string_view::npos;
 }
 
-// The users had changed when the try was executed, so it did nothing. The loop learns of that
-// change before the outcome, and ends the wait as it does for a client without a try in flight.
+// The users changed while the try was in flight, and it was not executed.
 bool is_forbidden(std::string_view reply) {
   return reply.starts_with("-NOAUTH") || reply.starts_with("-NOPERM");
 }
@@ -321,9 +320,13 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
     if (taker.feeds_move || reply.bytes.starts_with('-')) loop_.node.awaited_moves.note_link();
     chains_.move_tried();
   }
+  if (is_forbidden(reply.bytes)) {
+    // The loop may not have seen the loss, if the user has got its rights back since.
+    scheduler_.finish_cancelled(taker.request, Cancel::kPermissionsLost);
+    return remove(found);
+  }
   const bool in_vain = std::exchange(taker.withdrawn, false) || found_nothing(reply.bytes) ||
-                       (taker.early && failed_without_effect(reply)) ||
-                       (taker.cancelled && is_forbidden(reply.bytes));
+                       (taker.early && failed_without_effect(reply));
   if (in_vain && !taker.cancelled) {
     lines_.end_try(number);
     return exchange_.announce(number);
