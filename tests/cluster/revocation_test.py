@@ -52,8 +52,9 @@ class Revocation(unittest.TestCase):
         self.admin.call("CONFIG", "SET", "requirepass", "secret")
         script = ("EVAL", "return redis.call('SET', 'forbidden:script', 1)", 0)
         early["narrowed", 1].call("CLIENT", "CONSISTENCY", "EVENTUAL")
+        outdated = self.connect(self.late, "rotated")
         attempts = [
-            (early["deleted", 0], ("SET", "forbidden:deleted", 1), "closed"),
+            (early["deleted", 0], ("SET", "forbidden:deleted", 1), "NOAUTH"),
             (early["deleted", 1], ("ACL", "SETUSER", "forbidden", *EVERYTHING), "NOAUTH|closed"),
             (early["deleted", 2], ("RAFT", "DEMOTE", self.late.id), "NOAUTH|closed"),
             (early["deleted", 3], ("BLPOP", "jobs", 0), "closed"),
@@ -61,7 +62,7 @@ class Revocation(unittest.TestCase):
             (early["narrowed", 1], script, ".*ACL failure"),
             (early["narrowed", 2], ("RAFT", "DEMOTE", self.late.id), "NOPERM"),
             (early["narrowed", 4], ("BLPOP", "jobs", 0), "UNBLOCKED"),
-            (self.connect(self.late, "rotated"), ("SET", "forbidden:login", 1), "closed"),
+            (outdated, ("SET", "forbidden:login", 1), "NOAUTH"),
             (self.connect(self.late), ("SET", "forbidden:stranger", 1), "NOAUTH"),
             (self.connect(self.late), ("CONFIG", "SET", "requirepass", ""), "NOAUTH"),
             (early["narrowed", 3], ("SET", "own:key", 1), "OK"),
@@ -75,11 +76,32 @@ class Revocation(unittest.TestCase):
         self.cluster.heal()
         for client, command, expected in attempts:
             self.assertRegex(outcome(client), f"^({expected})", command)
+        for client in (outdated, *(early["deleted", number] for number in range(5))):
+            self.assertEqual(outcome(client), "closed")
         self.assertEqual(self.admin.call("KEYS", "forbidden*"), [])
         self.assertEqual(self.admin.call("LLEN", "jobs"), 2)
         self.assertNotIn(b"forbidden", self.admin.call("ACL", "USERS"))
         self.assertEqual(repr(self.admin.call("RAFT", "MEMBERS")).count("'voter'"), 3)
         self.assertRaisesRegex(harness.ReplyError, "NOAUTH", self.leader.call, "GET", "last")
+
+    def test_a_read_among_refused_writes_shows_nothing(self):
+        self.start(OPTIONS, ["deleted", "rotated"])
+        clients = [self.connect(self.late, "deleted")]
+        clients[0].call("GET", "anything")
+        marker = self.connect(self.late, "admin")
+        self.cluster.one_way(self.leader, self.late)
+        self.admin.call("ACL", "DELUSER", "deleted")
+        self.admin.call("ACL", "SETUSER", "rotated", "resetpass", ">other")
+        self.admin.call("SET", "key", "the secret")
+        clients.append(self.connect(self.late, "rotated"))
+        commands = [("SET", "before", 1), ("GET", "key"), ("SET", "after", 1)]
+        for client in clients:
+            client.send_raw(b"".join(harness.encode(*each) for each in commands))
+        marker.send("SET", "last", 1)
+        harness.wait_until(lambda: self.admin.call("EXISTS", "last"), "the writes are forwarded")
+        self.cluster.heal()
+        for client in clients:
+            self.assertRegex(client.input.read(), rb"\A(-NO(AUTH|PERM) .*\n){3}\Z")
 
     def test_a_refused_pop_is_unblocked_although_its_member_never_sees_the_narrower_rights(self):
         self.start(OPTIONS, ["app"])

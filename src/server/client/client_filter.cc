@@ -150,6 +150,7 @@ Result<ClientFilter> ClientFilter::parse(command::Args options, uint32_t databas
 }
 
 bool ClientFilter::matches(const Session& session, Monotonic now, bool asks) const {
+  if (session.departure.expelled_at) return false;
   return std::ranges::all_of(conditions_, [&](const auto& condition) {
     const auto& [option, values] = condition;
     const ClientProperty* property = property_of(option);

@@ -79,12 +79,12 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::L
           }),
       tracking_(context_, reader_, writes_, output_limits_, subscribers_),
       cluster_(std::make_unique<ClusterShare>(context_, scheduler_, reader_, writes_, subscribers_,
-                                              tracking_.redirects())),
+                                              tracking_.redirects(), wind_down_)),
       users_(cluster_->parts(), writes_),
       streams_(context_, scheduler_, reader_, subscribers_),
       blocked_writes_(context_, scheduler_, reader_, writes_),
       migrations_(context_, reader_, writes_),
-      wind_down_(context_, scheduler_, blocked_writes_),
+      wind_down_(context_, scheduler_, writes_, blocked_writes_),
       left_messages_(context_, cluster_->publisher(), subscribers_),
       dispatch_(std::make_unique<Dispatch>(Dispatch::Parts{{*this, context_, scheduler_},
                                                            read_points_,
@@ -391,7 +391,7 @@ void ClientLoop::housekeeping() {
   users_.look_after();
   cluster_->look_after();
   read_points_.look_after();
-  wind_down_.notice_promotion();
+  wind_down_.look_after();
   blocked_writes_.look_after();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();

@@ -171,7 +171,7 @@ class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::
   void notice_foreign_ids();
   void measure_rate();
 
-  // In this order because later parts use earlier ones. `changes_` also refers to later ones.
+  // In this order because later parts use earlier ones. Some also refer to later ones.
   LoopContext context_;
   Mailbox<Message> mailbox_;
   std::vector<Message> inbox_;

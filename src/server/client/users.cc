@@ -15,6 +15,7 @@
 #include "server/client/loops.h"
 #include "server/client/read_rules.h"
 #include "server/client/renamed_commands.h"
+#include "server/client/wind_down.h"
 #include "server/peer_services.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
@@ -202,11 +203,13 @@ void Users::update_sessions(bool by_cluster) {
     if (!lost->second && !intruded && !continues_copy) return;
     session.transaction.broken |= session.transaction.open;
     const bool stays = now != nullptr && !continues_copy && may_keep_listening(session, *before);
-    parts_.scheduler.cancel(session, stays ? Cancel::kPermissionsLost : Cancel::kClosing);
-    if (stays) return;
-    // It may be waiting for the reply to this very change.
-    session.closing = true;
-    if (!session.requests.is_held_up()) session.close_now();
+    if (stays) {
+      parts_.scheduler.cancel(session, Cancel::kPermissionsLost);
+    } else if (session.requests.is_held_up() && !session.requests.is_blocked()) {
+      session.closing = true;  // it may be waiting for the reply to this very change
+    } else {
+      parts_.wind_down.expel(session);
+    }
   });
 }
 

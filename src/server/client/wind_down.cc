@@ -3,6 +3,7 @@
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
 
+#include <algorithm>
 #include <chrono>
 
 #include "net/connection.h"
@@ -16,6 +17,7 @@ constexpr std::chrono::milliseconds kWindDownPeriod{2};
 constexpr std::chrono::seconds kUnreadRepliesAgeMax{5};
 constexpr std::chrono::seconds kLingerSilence{1};
 constexpr std::chrono::seconds kLingerMax{3};
+constexpr std::chrono::seconds kStalledOutputMax{1};  // of an expelled session
 
 // If the client sends more after the socket is closed, the kernel resets the connection and drops
 // what the client has not acknowledged yet.
@@ -23,6 +25,11 @@ bool has_received_all(const net::Connection& connection) {
   int queued = 0;
   return connection.output_bytes() == 0 &&
          (ioctl(connection.fd(), SIOCOUTQ, &queued) != 0 || queued == 0);
+}
+
+bool has_stalled(const Session& session, Monotonic now) {
+  return now - std::max(session.connection->active_at(), session.usage.waited_until) >=
+         kStalledOutputMax;
 }
 
 // Its output is no reply to a write, and it may never end.
@@ -58,8 +65,8 @@ bool WindDown::end(Session& session) {
     scheduler_.cancel(session, Cancel::kGone);
     const bool may_have_unread = now - session.usage.waited_until < kUnreadRepliesAgeMax &&
                                  session.usage.waited_until > Monotonic(0);
-    if (!may_have_unread || session.input.ended || connection.relays() ||
-        connection.output_bytes() > 0) {
+    if (!may_have_unread || session.input.ended || session.port->in_process ||
+        connection.relays() || connection.output_bytes() > 0) {
       session.close_when_flushed();
       return true;
     }
@@ -101,16 +108,44 @@ std::shared_ptr<const Topology> WindDown::show_role(Session& session) {
   return topology;
 }
 
-void WindDown::notice_promotion() {
-  if (shown_as_replica_ && loop_.node.topology()->leads()) {
-    shown_as_replica_ = false;
-    dismissing_ = true;
-    promoted_at_ = loop_.now();
-    loop_.sessions.for_each([](Session& session) {
-      session.departure.dismissed |= session.departure.saw_replica && !session.rdb.on_drained;
-    });
-  }
+void WindDown::expel(Session& session) {
+  if (session.departure.expelled_at) return;
+  session.departure.expelled_at = loop_.request_time();
+  session.departure.dismissed = session.closing = dismissing_ = true;
+  const RequestQueue& queue = session.requests;
+  if (queue.in_batch() > 0) writes_.withdraw_pops(session.id);
+  // It stays blocked if its try is in flight.
+  const bool only_waited = scheduler_.cancel(session, Cancel::kClosing) && !queue.is_blocked();
+  const bool answered = only_waited || queue.empty() || queue.has_long_read();
+  const bool sent = session.connection->output_bytes() == 0 && !session.departure.output_ended_at;
+  if (only_listens(session) || (answered && (sent || has_stalled(session, loop_.now()))))
+    session.close_now();
+}
+
+// False until the connection is closed.
+bool WindDown::end_expelled(Session& session) {
+  if (session.connection->closed()) return true;
+  if (session.departure.output_ended_at || is_served(session)) return end(session);
+  const bool gives_up =
+      loop_.request_time() - *session.departure.expelled_at > loop_.request_timeout() ||
+      (is_answered(session) && has_stalled(session, loop_.now()));
+  if (gives_up) session.close_now();
+  return gives_up;
+}
+
+void WindDown::look_after() {
+  notice_promotion();
   if (dismissing_) close_dismissed();
+}
+
+void WindDown::notice_promotion() {
+  if (!shown_as_replica_ || !loop_.node.topology()->leads()) return;
+  shown_as_replica_ = false;
+  dismissing_ = true;
+  promoted_at_ = loop_.now();
+  loop_.sessions.for_each([](Session& session) {
+    session.departure.dismissed |= session.departure.saw_replica && !session.rdb.on_drained;
+  });
 }
 
 void WindDown::close_dismissed() {
@@ -119,6 +154,10 @@ void WindDown::close_dismissed() {
   dismissing_ = false;
   trying_ = blocked_writes_.trying_sessions();
   loop_.sessions.for_each([&](Session& session) {
+    if (session.departure.expelled_at) {
+      dismissing_ |= !end_expelled(session);
+      return;
+    }
     const bool lingers = session.departure.output_ended_at && !session.connection->closed();
     if (!session.departure.dismissed || (session.closing && !lingers)) return;
     // A client that keeps getting messages may never have received everything.

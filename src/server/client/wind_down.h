@@ -2,8 +2,8 @@
 // connection ends once the commands that had begun are answered and its client has received the
 // replies. So a command that got no reply had no effect, unless the node's deadline ends this
 // first. In Sentinel mode, the connections that took this node for a replica end in the same way
-// when it becomes the leader: libraries only ask for the role again after they reconnect.
-// Used by the loop's thread, except for done().
+// when it becomes the leader: libraries only ask for the role again after they reconnect. So does a
+// connection that is killed or loses its login. Used by the loop's thread, except for done().
 #pragma once
 
 #include <atomic>
@@ -18,9 +18,11 @@ namespace kvorum::server {
 
 class WindDown {
  public:
-  WindDown(LoopContext& loop, Scheduler& scheduler, BlockedWrites& blocked_writes)
+  WindDown(LoopContext& loop, Scheduler& scheduler, WriteBatcher& writes,
+           BlockedWrites& blocked_writes)
       : loop_(loop),
         scheduler_(scheduler),
+        writes_(writes),
         blocked_writes_(blocked_writes),
         timer_(loop.events, [this] { look(); }) {}
 
@@ -31,18 +33,24 @@ class WindDown {
 
   // The topology from which to tell `session` this node's role.
   std::shared_ptr<const Topology> show_role(Session& session);
+  // Ends the session against its client's will. If it is owed replies, it stays for up to
+  // server.request_timeout_ms, provided that the client reads. Lists of clients leave it out.
+  void expel(Session& session);
   // Call this regularly.
-  void notice_promotion();
+  void look_after();
 
  private:
   void look();
+  void notice_promotion();
   void close_dismissed();
+  bool end_expelled(Session& session);
   bool end(Session& session);
   bool is_answered(const Session& session) const;
   bool is_served(const Session& session) const;
 
   LoopContext& loop_;
   Scheduler& scheduler_;
+  WriteBatcher& writes_;
   BlockedWrites& blocked_writes_;
   net::Timer timer_;
   std::set<uint64_t> trying_;  // see BlockedWrites::trying_sessions()

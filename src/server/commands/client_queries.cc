@@ -136,7 +136,7 @@ void client_kill(ClientContext& client, Args args) {
     loop.sessions().for_each([&](Session& session) {
       if (session.id == self || session.connection->closed()) return;
       if (!filter.matches(session, loop.now())) return;
-      session.close_now();
+      loop.wind_down().expel(session);
       ++killed;
     });
     return killed;

@@ -120,13 +120,14 @@ struct Usage {
   Monotonic waited_until{0};
 };
 
-// How a planned stop or a promotion ends the session. WindDown owns it.
+// How a planned stop, a promotion or an expulsion ends the session. WindDown owns it.
 struct Departure {
   bool stops_node = false;  // it has sent SHUTDOWN
   // It was told that this node is a replica, and has to reconnect after a promotion.
   bool saw_replica = false;
-  bool dismissed = false;  // that has happened, so it begins no more commands
+  bool dismissed = false;  // by that promotion, or by an expulsion: it begins no more commands
   std::optional<Monotonic> output_ended_at;
+  std::optional<Monotonic> expelled_at;  // by LoopContext::request_time()
 };
 
 // REPLCONF and SYNC.

@@ -10,6 +10,7 @@ class LocalReader;
 class Scheduler;
 class Subscribers;
 class TrackingRedirects;
+class WindDown;
 
 struct ClusterParts {
   LoopContext& context;
@@ -17,6 +18,7 @@ struct ClusterParts {
   LocalReader& reader;
   Subscribers& subscribers;
   TrackingRedirects& redirects;
+  WindDown& wind_down;
   ClusterShare& cluster;
 };
 

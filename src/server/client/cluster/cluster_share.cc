@@ -21,8 +21,8 @@ constexpr size_t kReadsInNote = 4096;
 
 ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
                            WriteBatcher& writes, Subscribers& subscribers,
-                           TrackingRedirects& redirects)
-    : loop_{context, scheduler, reader, subscribers, redirects, *this},
+                           TrackingRedirects& redirects, WindDown& wind_down)
+    : loop_{context, scheduler, reader, subscribers, redirects, wind_down, *this},
       writes_(writes),
       surveys_(loop_),
       options_(loop_),

@@ -26,9 +26,10 @@ namespace kvorum::server {
 
 class ClusterShare {
  public:
-  // Only keeps the references, so `subscribers` and `redirects` may be constructed later.
+  // Only keeps the references, so the last three may be constructed later.
   ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
-               WriteBatcher& writes, Subscribers& subscribers, TrackingRedirects& redirects);
+               WriteBatcher& writes, Subscribers& subscribers, TrackingRedirects& redirects,
+               WindDown& wind_down);
 
   OwnWrites& writes() { return writes_; }
   Surveys& surveys() { return surveys_; }

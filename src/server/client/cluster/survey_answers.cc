@@ -15,6 +15,7 @@
 #include "server/client/delivery/tracking_redirects.h"
 #include "server/client/loops.h"
 #include "server/client/scheduler/scheduler.h"
+#include "server/client/wind_down.h"
 
 namespace kvorum::server {
 
@@ -43,7 +44,7 @@ SurveyWords describe_clients(ClusterParts& loop,
                              const std::function<bool(const Session&)>& wanted) {
   SurveyWords words;
   loop.context.sessions.for_each([&](const Session& session) {
-    if (!wanted(session)) return;
+    if (session.departure.expelled_at || !wanted(session)) return;
     std::string line = client_line(session, loop.context.now(), {});
     line.insert(line.size() - 1, fmt::format(" node={}", loop.context.node.identity.node));
     words.insert(words.end(), {std::to_string(session.id), line});
@@ -70,7 +71,7 @@ SurveyWords answer_kill(ClusterParts& loop, Asked asked) {
   loop.context.sessions.for_each([&](Session& session) {
     if (!filter || session.connection->closed() || !filter->matches(session, loop.context.now()))
       return;
-    session.close_now();
+    loop.wind_down.expel(session);
     killed.push_back(std::to_string(session.id));
   });
   return killed;

@@ -57,7 +57,7 @@ std::optional<WriteReply> RiderAnswers::replacement(Session& session, const Writ
 std::string RiderAnswers::denial(Session& session, const WriteReply& reply) {
   const command::Rider& rider = (*reply.riders)[reply.rider];
   const command::acl::User& user = session.account->user;
-  if (rider.user.get() == session.account->in_scripts()) return {};
+  if (rider.user && rider.user.get() == session.account->in_scripts()) return {};
   for (size_t number = rider.first; number < rider.end; ++number) {
     const command::CommandSpec& spec = reply.riders->command(number, args_);
     const uint32_t database = command::split_key(args_[0]).database;
