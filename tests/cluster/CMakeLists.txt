@@ -36,7 +36,7 @@ kvorum_process_test(cluster.scenes SCRIPT scenes_test.py SECONDS 22 LOAD 2 LABEL
 kvorum_process_test(cluster.transaction_messages SCRIPT transaction_messages_test.py LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.deleted_waiter SCRIPT deleted_waiter_test.py LABELS cluster)
-kvorum_process_test(cluster.expulsion SCRIPT expulsion_test.py SECONDS 25 LABELS cluster
+kvorum_process_test(cluster.expulsion SCRIPT expulsion_test.py SECONDS 30 LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
   IN_CI_WITH address thread)

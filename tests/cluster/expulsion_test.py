@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A client that is killed, or whose user is deleted, still gets what its writes have consumed."""
 
+import contextlib
 import re
 import time
 import unittest
@@ -86,7 +87,7 @@ class Expulsion(unittest.TestCase):
         for worker in workers:
             self.assertNotIn(b"the job", worker.input.read())
 
-    def test_a_killed_client_gets_large_jobs_although_it_reads_slowly_and_keeps_sending(self):
+    def take_large_jobs_slowly(self, keeps_sending):
         self.start(60_000)
         count, job = 20, b"x" * 500_000 + b"!"
         for _ in range(count):
@@ -94,21 +95,29 @@ class Expulsion(unittest.TestCase):
         worker = self.worker(self.late)
         worker.send_raw(harness.encode("LPOP", "jobs") * count)
         delivered, killed = 0, 0
-        while piece := worker.socket.recv(1 << 16):
+        while piece := worker.socket.recv(1 << 14):
             delivered += piece.count(b"!")
             if delivered and not killed:
                 killed = self.operator.call("CLIENT", "KILL", "USER", "worker")
-            elif killed:
-                worker.send("PING")
-            time.sleep(0.005)
+            elif killed and keeps_sending:
+                with contextlib.suppress(ConnectionError):
+                    worker.send("PING")
+            time.sleep(0.005 if keeps_sending else 0.02)
         self.operator.call("INCR", "behind the pops")
         self.assertEqual(delivered + self.operator.call("LLEN", "jobs"), count)
 
-    def test_a_killed_client_that_does_not_read_is_closed_long_before_the_timeout(self):
-        self.start(600_000)
-        self.admin.call("SET", "large", b"x" * 500_000)
+    def test_a_killed_client_gets_large_jobs_although_it_reads_slowly(self):
+        self.take_large_jobs_slowly(keeps_sending=False)
+
+    def test_a_killed_client_gets_large_jobs_although_it_keeps_sending(self):
+        self.take_large_jobs_slowly(keeps_sending=True)
+
+    def test_a_killed_client_that_does_not_read_is_closed(self):
+        self.start(3000)
+        for _ in range(40):
+            self.admin.call("RPUSH", "jobs", b"x" * 500_000)
         worker = self.worker(self.late)
-        worker.send_raw(harness.encode("GET", "large") * 100)
+        worker.send_raw(harness.encode("LPOP", "jobs") * 40)
 
         def listed():
             return self.operator.call("CLIENT", "LIST", "USER", "worker")

@@ -92,8 +92,9 @@ class Revocation(unittest.TestCase):
         self.cluster.one_way(self.leader, self.late)
         self.admin.call("ACL", "DELUSER", "deleted")
         self.admin.call("ACL", "SETUSER", "rotated", "resetpass", ">other")
+        self.admin.call("CONFIG", "SET", "requirepass", "secret")
         self.admin.call("SET", "key", "the secret")
-        clients.append(self.connect(self.late, "rotated"))
+        clients += [self.connect(self.late, "rotated"), self.connect(self.late)]
         commands = [("SET", "before", 1), ("GET", "key"), ("SET", "after", 1)]
         for client in clients:
             client.send_raw(b"".join(harness.encode(*each) for each in commands))
@@ -101,7 +102,8 @@ class Revocation(unittest.TestCase):
         harness.wait_until(lambda: self.admin.call("EXISTS", "last"), "the writes are forwarded")
         self.cluster.heal()
         for client in clients:
-            self.assertRegex(client.input.read(), rb"\A(-NO(AUTH|PERM) .*\n){3}\Z")
+            for command in commands:
+                self.assertRegex(outcome(client), "^NO(AUTH|PERM)", command)
 
     def test_a_refused_pop_is_unblocked_although_its_member_never_sees_the_narrower_rights(self):
         self.start(OPTIONS, ["app"])

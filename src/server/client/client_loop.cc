@@ -331,6 +331,7 @@ bool ClientLoop::on_input_end(Session& session) {
 void ClientLoop::on_drained(Session& session) {
   subscribers_.feed().on_room(session);
   pacing_.drained(session);
+  wind_down_.drained(session);
   if (session.rdb.on_drained) session.rdb.on_drained();
 }
 

@@ -17,7 +17,6 @@ constexpr std::chrono::milliseconds kWindDownPeriod{2};
 constexpr std::chrono::seconds kUnreadRepliesAgeMax{5};
 constexpr std::chrono::seconds kLingerSilence{1};
 constexpr std::chrono::seconds kLingerMax{3};
-constexpr std::chrono::seconds kStalledOutputMax{1};  // of an expelled session
 
 // If the client sends more after the socket is closed, the kernel resets the connection and drops
 // what the client has not acknowledged yet.
@@ -27,9 +26,10 @@ bool has_received_all(const net::Connection& connection) {
          (ioctl(connection.fd(), SIOCOUTQ, &queued) != 0 || queued == 0);
 }
 
-bool has_stalled(const Session& session, Monotonic now) {
-  return now - std::max(session.connection->active_at(), session.usage.waited_until) >=
-         kStalledOutputMax;
+// Only replies that it had to wait for count, such as those to writes.
+bool may_have_unread(const Session& session, Monotonic now) {
+  const Monotonic replied_at = session.usage.waited_until;
+  return replied_at > Monotonic(0) && now - replied_at < kUnreadRepliesAgeMax;
 }
 
 // Its output is no reply to a write, and it may never end.
@@ -63,9 +63,7 @@ bool WindDown::end(Session& session) {
   std::optional<Monotonic>& ended_at = session.departure.output_ended_at;
   if (!ended_at) {
     scheduler_.cancel(session, Cancel::kGone);
-    const bool may_have_unread = now - session.usage.waited_until < kUnreadRepliesAgeMax &&
-                                 session.usage.waited_until > Monotonic(0);
-    if (!may_have_unread || session.input.ended || session.port->in_process ||
+    if (!may_have_unread(session, now) || session.input.ended || session.port->in_process ||
         connection.relays() || connection.output_bytes() > 0) {
       session.close_when_flushed();
       return true;
@@ -117,20 +115,26 @@ void WindDown::expel(Session& session) {
   // It stays blocked if its try is in flight.
   const bool only_waited = scheduler_.cancel(session, Cancel::kClosing) && !queue.is_blocked();
   const bool answered = only_waited || queue.empty() || queue.has_long_read();
-  const bool sent = session.connection->output_bytes() == 0 && !session.departure.output_ended_at;
-  if (only_listens(session) || (answered && (sent || has_stalled(session, loop_.now()))))
-    session.close_now();
+  const bool has_unsent =
+      session.connection->output_bytes() > 0 && may_have_unread(session, loop_.now());
+  if (only_listens(session) || (answered && !has_unsent)) return session.close_now();
+  session.connection->want_drained();
+}
+
+void WindDown::drained(Session& session) {
+  const Departure& departure = session.departure;
+  if (departure.expelled_at && !departure.output_ended_at && session.requests.empty()) end(session);
 }
 
 // False until the connection is closed.
-bool WindDown::end_expelled(Session& session) {
+bool WindDown::look_at_expelled(Session& session) {
   if (session.connection->closed()) return true;
-  if (session.departure.output_ended_at || is_served(session)) return end(session);
-  const bool gives_up =
-      loop_.request_time() - *session.departure.expelled_at > loop_.request_timeout() ||
-      (is_answered(session) && has_stalled(session, loop_.now()));
-  if (gives_up) session.close_now();
-  return gives_up;
+  if (session.departure.output_ended_at && has_received_all(*session.connection))
+    return end(session);
+  const bool overdue =
+      loop_.request_time() - *session.departure.expelled_at > loop_.request_timeout();
+  if (overdue) session.close_now();
+  return overdue;
 }
 
 void WindDown::look_after() {
@@ -155,7 +159,7 @@ void WindDown::close_dismissed() {
   trying_ = blocked_writes_.trying_sessions();
   loop_.sessions.for_each([&](Session& session) {
     if (session.departure.expelled_at) {
-      dismissing_ |= !end_expelled(session);
+      dismissing_ |= !look_at_expelled(session);
       return;
     }
     const bool lingers = session.departure.output_ended_at && !session.connection->closed();

@@ -34,8 +34,10 @@ class WindDown {
   // The topology from which to tell `session` this node's role.
   std::shared_ptr<const Topology> show_role(Session& session);
   // Ends the session against its client's will. If it is owed replies, it stays for up to
-  // server.request_timeout_ms, provided that the client reads. Lists of clients leave it out.
+  // server.request_timeout_ms. Lists of clients leave it out.
   void expel(Session& session);
+  // The session's output has been sent.
+  void drained(Session& session);
   // Call this regularly.
   void look_after();
 
@@ -43,7 +45,7 @@ class WindDown {
   void look();
   void notice_promotion();
   void close_dismissed();
-  bool end_expelled(Session& session);
+  bool look_at_expelled(Session& session);
   bool end(Session& session);
   bool is_answered(const Session& session) const;
   bool is_served(const Session& session) const;

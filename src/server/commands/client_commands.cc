@@ -268,6 +268,7 @@ void client_consul(ClientContext& client, Args) {
                            responder = client.reply_later()](ClientLoop& loop) {
     Session* session = loop.sessions().find(reference);
     if (session == nullptr || session->connection->closing()) return;
+    if (session->closing) return session->close_when_flushed();
     net::Connection& connection = *session->connection;
     if (connection.output_bytes() > 0 || connection.input_bytes() > 0) {
       return responder.reply([](resp::ReplyWriter& reply) {

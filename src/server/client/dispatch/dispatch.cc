@@ -121,6 +121,8 @@ void Dispatch::look_ahead(const Session& session, std::string_view input) {
 }
 
 size_t Dispatch::consume(Session& session, std::string_view input) {
+  // WindDown ends it behind its last reply.
+  if (session.departure.expelled_at && session.requests.empty()) session.connection->want_drained();
   if (wind_down_.begun() || session.departure.dismissed) return input.size();
   InputPositions& at = session.input;
   at.received = at.kept + input.size();

@@ -8,6 +8,7 @@
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/read_rules.h"
 #include "server/client/users.h"
+#include "server/session/authentication.h"
 #include "state/database.h"
 
 namespace kvorum::server {
@@ -38,6 +39,8 @@ WriteReply with_error(WriteReply reply, std::string_view error) {
 }  // namespace
 
 std::optional<WriteReply> RiderAnswers::replacement(Session& session, const WriteReply& reply) {
+  // Its login may have turned out to be outdated.
+  if (!is_admitted(session)) return with_error(reply, "NOAUTH Authentication required.");
   if (session.account->restricted() != nullptr) {
     if (const std::string error = denial(session, reply); !error.empty()) {
       return with_error(reply, error);
