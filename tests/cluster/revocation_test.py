@@ -121,6 +121,7 @@ class Revocation(unittest.TestCase):
             self.cluster.heal()
             self.assertRegex(outcome(client), "^UNBLOCKED")
             self.assertEqual(outcome(marker), "OK")
+            self.cluster.wait_caught_up()  # it may still have the narrower rights
         self.assertEqual(client.call("LLEN", "jobs"), 1)
 
     def test_a_member_that_knows_of_newer_users_authorises_nothing_while_it_has_a_leader(self):
