@@ -153,8 +153,7 @@ void WindDown::notice_promotion() {
 }
 
 void WindDown::close_dismissed() {
-  const bool overdue = loop_.now() - promoted_at_ >
-                       std::chrono::milliseconds(loop_.config().server.request_timeout_ms);
+  const bool overdue = loop_.now() - promoted_at_ > loop_.request_timeout();
   dismissing_ = false;
   trying_ = blocked_writes_.trying_sessions();
   loop_.sessions.for_each([&](Session& session) {

@@ -83,7 +83,7 @@ void config_set(ClientContext& client, Args args) {
   const CommandSpec& spec = *client.node().table.find(args);
   if (users.logs_in_by_setting(client.session(), spec, args) &&
       !users.log_in(client.session(), command::acl::kDefaultUser, args.back())) {
-    return client.reply().error("NOAUTH Authentication required.");
+    return client.reply().error(kLoginRequired);
   }
   std::vector<RuntimeSettings::Pair> pairs;
   for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);

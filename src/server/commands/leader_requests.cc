@@ -27,7 +27,7 @@ void check_and_repeat(ClientLoop& loop, const SharedLeaderRequest& asked) {
   loop.users().refresh();
   const Session* session = loop.sessions().find(asked->session);
   if (session == nullptr || session->closing || must_authenticate(*session)) {
-    return asked->done(false, "NOAUTH Authentication required.");
+    return asked->done(false, std::string(kLoginRequired));
   }
   const std::vector<std::string_view> args(asked->command.begin(), asked->command.end());
   if (const auto denial =

@@ -12,6 +12,7 @@ namespace kvorum::server {
 // The Redis version that kvorum reports, because some clients choose their behaviour by it.
 inline constexpr std::string_view kRedisVersion = "7.4.0";
 
+inline constexpr std::string_view kLoginRequired = "NOAUTH Authentication required.";
 inline constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 inline constexpr std::string_view kBadClientName =

@@ -203,7 +203,7 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   const CommandSpec& spec = *call.spec;
   if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session) &&
       !users_.logs_in_by_setting(session, spec, call.args)) {
-    return "NOAUTH Authentication required.";
+    return std::string(kLoginRequired);
   }
   const replica::Loading& loading = node_.state.loading;
   const bool replays = loading.active() && !waits_without_deadline(session, call);

@@ -46,7 +46,7 @@ void LocalCommands::run_queued(Session& session, const QueuedCommand& queued, st
   resp::ReplyWriter reply(out, session.protocol);
   // The user may have changed since the command was queued.
   if (!has_flag(*queued.spec, command::kFlagNoAuth) && !is_admitted(session)) {
-    return reply.error("NOAUTH Authentication required.");
+    return reply.error(kLoginRequired);
   }
   if (const auto denial = users_.check(session, *queued.spec, args_, session.database)) {
     return reply.error("NOPERM " + denial->text(session.account->user.name));

@@ -40,7 +40,7 @@ WriteReply with_error(WriteReply reply, std::string_view error) {
 
 std::optional<WriteReply> RiderAnswers::replacement(Session& session, const WriteReply& reply) {
   // Its login may have turned out to be outdated.
-  if (!is_admitted(session)) return with_error(reply, "NOAUTH Authentication required.");
+  if (!is_admitted(session)) return with_error(reply, kLoginRequired);
   if (session.account->restricted() != nullptr) {
     if (const std::string error = denial(session, reply); !error.empty()) {
       return with_error(reply, error);
