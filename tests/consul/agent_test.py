@@ -279,6 +279,12 @@ class Forwarding(Case):
             watchers[-1].sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
             return member.get("/v1/kv/watched").status == 429
 
+        # The watchers' places come free one by one, and the agent may take the first ones.
+        def published():
+            reply = member.get(WEB + "?passing")
+            self.assertIn(reply.status, (200, 429), reply.body)
+            return ids(reply) if reply.status == 200 else reply.body
+
         member, watchers = self.member("--consul.max_connections", "8"), []
         agent = self.agent(member).start()
         put(agent, "/v1/kv/watched", "before")
@@ -290,8 +296,7 @@ class Forwarding(Case):
         register(agent, "web", "b", Check=PASSING)
         for watcher in watchers:
             watcher.close()
-        harness.wait_for_value(lambda: member.get(WEB).status, 200, WAIT_SECONDS)
-        harness.wait_for_value(lambda: ids(member.get(WEB + "?passing")), ["a", "b"], WAIT_SECONDS)
+        harness.wait_for_value(published, ["a", "b"], WAIT_SECONDS)
 
     def test_it_reaches_a_member_over_tls(self):
         authority = certificates.Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
