@@ -48,13 +48,13 @@ void MemoryShare::exempt(const Session& session, size_t bytes) {
 
 // Returns their bytes.
 size_t MemoryShare::update_exemptions() {
-  const std::chrono::milliseconds timeout(loop_.config().server.request_timeout_ms);
   size_t sum = 0;
   for (Exemption& each : exemptions_) {
     const Session* session = loop_.sessions.find(each.session);
     const size_t unsent = session != nullptr ? session->connection->output_bytes() : 0;
     if (unsent < std::exchange(each.unsent, unsent)) each.read_at = loop_.now();
-    const bool ends = &each != &exemptions_.back() && loop_.now() - each.read_at > timeout;
+    const bool ends =
+        &each != &exemptions_.back() && loop_.now() - each.read_at > loop_.request_timeout();
     each.bytes = ends ? 0 : std::min(each.bytes, unsent);
     sum += each.bytes;
   }
