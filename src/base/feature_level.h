@@ -124,12 +124,15 @@ class FeatureLevel {
   // Each member is the Consul agent of its machine, and the nodes of callers have host names.
   constexpr bool has_agents() const { return number_ >= 11; }
 
+  // EXEC notices that a watched key was created and removed again.
+  constexpr bool has_exact_watch() const { return number_ >= 12; }
+
  private:
   uint32_t number_ = 0;
 };
 
 // The highest level that this version supports.
-inline constexpr FeatureLevel kFeatureLevelMax{11};
+inline constexpr FeatureLevel kFeatureLevelMax{12};
 
 constexpr bool FeatureLevel::is_supported() const {
   return *this <= kFeatureLevelMax;
