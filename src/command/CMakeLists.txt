@@ -1,5 +1,4 @@
 pkg_check_modules(MPFR REQUIRED IMPORTED_TARGET GLOBAL mpfr)
-pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8)  # only its header is used
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 kvorum_module(kvorum_command HOT

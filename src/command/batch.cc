@@ -25,6 +25,7 @@ constexpr uint8_t kKindGrace = 10;
 constexpr uint8_t kUsersMark = 11;
 constexpr uint8_t kCallerMark = 12;
 constexpr uint8_t kKindSpaceBudget = 13;
+constexpr uint8_t kKindTransactionSince = 14;
 
 constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max,
@@ -126,13 +127,16 @@ void BatchBuilder::add(Args args) {
 void BatchBuilder::add_transaction(std::span<const Watched> watches,
                                    std::span<const std::vector<std::string>> commands) {
   ByteWriter writer(body_);
-  writer.u8(kKindTransaction);
+  const bool has_since =
+      std::ranges::any_of(watches, [](const Watched& each) { return each.since.has_value(); });
+  writer.u8(has_since ? kKindTransactionSince : kKindTransaction);
   writer.varint(watches.size());
   for (const Watched& watched : watches) {
     has_marker_ |= is_qualified(watched.key);
     writer.string(watched.key);
     writer.varint(watched.modified.revision);
     writer.varint(watched.modified.change);
+    if (has_since) writer.varint(watched.since ? *watched.since + 1 : 0);
   }
   writer.varint(commands.size());
   for (const std::vector<std::string>& args : commands) {
@@ -276,7 +280,10 @@ bool BatchReader::next(BatchItem& item) {
       ok_ = read_args(reused_as<BatchCommand>(item).args);
       break;
     case kKindTransaction:
-      ok_ = read_transaction(reused_as<BatchTransaction>(item));
+      ok_ = read_transaction(reused_as<BatchTransaction>(item), false);
+      break;
+    case kKindTransactionSince:
+      ok_ = read_transaction(reused_as<BatchTransaction>(item), true);
       break;
     case kKindExpireDue:
       item.emplace<BatchExpireDue>().most = reader_.varint();
@@ -323,7 +330,7 @@ bool BatchReader::read_args(std::vector<std::string_view>& args) {
 }
 
 // Reuses the memory that `transaction` has.
-bool BatchReader::read_transaction(BatchTransaction& transaction) {
+bool BatchReader::read_transaction(BatchTransaction& transaction, bool has_since) {
   transaction.watches.clear();
   const uint64_t watches = reader_.varint();
   if (!fits(watches)) return false;
@@ -332,9 +339,11 @@ bool BatchReader::read_transaction(BatchTransaction& transaction) {
     EventId modified;
     modified.revision = reader_.varint();
     const uint64_t change = reader_.varint();
+    const uint64_t since = has_since ? reader_.varint() : 0;
     if (!reader_.ok() || change > std::numeric_limits<uint32_t>::max()) return false;
     modified.change = static_cast<uint32_t>(change);
-    transaction.watches.emplace_back(key, modified);
+    transaction.watches.push_back(
+        {key, modified, since == 0 ? std::nullopt : std::optional(since - 1)});
   }
   const uint64_t commands = reader_.varint();
   if (!fits(commands)) return false;

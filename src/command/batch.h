@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/event_id.h"
 #include "command/spec.h"
+#include "command/watched.h"
 #include "raft/types.h"
 #include "state/work_limits.h"
 
@@ -55,19 +56,15 @@ namespace kvorum::command {
 //                                stamp (state/grace.h); since feature level 10
 //   kind 13     space budget:    limit:varint spare:varint
 //                                see state/space_budget.h; since feature level 11
+//   kind 14     transaction:     watches:varint (key revision:varint change:varint since:varint)*
+//                                commands:varint command*
+//                                `since` is that of watched.h plus 1, or 0; since feature level 12
 //
 // value_bytes_max is the size up to which a value may grow (APPEND, SETRANGE). It is part of the
 // entry because a node's own configuration must not decide what a command does.
 //
 // A chain is a blocking write, such as BLPOP, and the items of its connection that follow it in the
 // batch. Once a blocking write of a chain finds nothing, the rest of the chain is skipped.
-
-// A key watched by a transaction, which only runs if the key's last change is still `modified`
-// ({0,0}: the key does not exist). A due key counts as nonexistent.
-struct Watched {
-  std::string key;
-  EventId modified;
-};
 
 // The proposer of a batch, and the batch's number. The state machine executes each batch of a
 // proposer once and in order, however often it appears in the log. The first batch of an
@@ -143,7 +140,7 @@ struct BatchCommand {
   std::vector<std::string_view> args;
 };
 struct BatchTransaction {
-  std::vector<std::pair<std::string_view, EventId>> watches;
+  std::vector<WatchedView> watches;
   std::vector<std::vector<std::string_view>> commands;
 };
 struct BatchNothing {};
@@ -200,7 +197,7 @@ class BatchReader {
   // Returns the kind of the item.
   uint8_t read_marks();
   bool read_args(std::vector<std::string_view>& args);
-  bool read_transaction(BatchTransaction& transaction);
+  bool read_transaction(BatchTransaction& transaction, bool has_since);
   bool fits(uint64_t count) const { return count <= reader_.rest().size(); }
 
   ByteReader reader_;

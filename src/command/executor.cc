@@ -39,14 +39,6 @@ void expire_due(Keyspace& keys, uint64_t most, uint64_t part_weight_max) {
   do_due_work(keys, most);
 }
 
-bool holds(Keyspace& keys, const BatchTransaction& transaction) {
-  for (const auto& [key, modified] : transaction.watches) {
-    std::optional<storage::KeyHeader> header = keys.find_header(key, Keyspace::Miss::kQuiet);
-    if ((header ? header->modified : EventId{}) != modified) return false;
-  }
-  return true;
-}
-
 // Whether a batch is the next one of its proposer. The first batch of an incarnation ends the
 // previous incarnation.
 bool is_next(const storage::AppliedState& state, const BatchIdentity& identity) {
@@ -481,7 +473,7 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
                                       const BatchTransaction& transaction, resp::ReplyWriter& reply,
                                       ReplyBuffer* replies) {
   const bool keyless = has_keyless_write(transaction);
-  if (!holds(keys, transaction) || (keyless && !conditions_hold(keys, transaction))) {
+  if (!are_unchanged(keys, transaction.watches) || (keyless && !conditions_hold(keys, transaction))) {
     reply.null_array();
     return {};
   }

@@ -30,8 +30,8 @@ std::string batch_for_level(const CommandTable& table, std::string data, Feature
     const auto& transaction = std::get<BatchTransaction>(item);
     std::vector<Watched> watches;
     watches.reserve(transaction.watches.size());
-    for (const auto& [key, modified] : transaction.watches) {
-      watches.push_back({std::string(plain ? shown_key(key) : key), modified});
+    for (const auto& [key, modified, since] : transaction.watches) {
+      watches.push_back({std::string(plain ? shown_key(key) : key), modified, since});
     }
     std::vector<std::vector<std::string>> commands;
     for (const std::vector<std::string_view>& args : transaction.commands) {
@@ -64,7 +64,7 @@ void qualify_keys(const CommandTable& table, BatchItem& item, std::deque<std::st
   if (auto* command = std::get_if<BatchCommand>(&item)) {
     qualify_command(command->args);
   } else if (auto* transaction = std::get_if<BatchTransaction>(&item)) {
-    for (auto& watch : transaction->watches) qualify_key(watch.first);
+    for (auto& watch : transaction->watches) qualify_key(watch.key);
     for (auto& args : transaction->commands) qualify_command(args);
   }
 }

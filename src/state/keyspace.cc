@@ -20,16 +20,18 @@ using storage::Record;
 
 namespace {
 
+// So many keys can be visited or removed in little time.
+constexpr uint64_t kFewKeysMax = 1000;
+
 // Whether everything can be removed at once in little time.
 bool is_small(storage::View& view) {
-  constexpr uint64_t kKeysMax = 1000;
   constexpr std::string_view kFirstBody = "\1";
   bool has_bodies = false;
   view.for_each_element(kFirstBody, [&](std::string_view, std::string_view) {
     has_bodies = true;
     return false;
   });
-  return !has_bodies && view.applied_state().key_count <= kKeysMax;
+  return !has_bodies && view.applied_state().key_count <= kFewKeysMax;
 }
 
 }  // namespace
@@ -320,9 +322,32 @@ void Keyspace::remove(std::string_view key, const KeyHeader& old, EventKind even
   }
   leave_value(keys_.stored_name(key), old, value);
   if (atomic_) created_before_.try_emplace(std::string(key), old.created);
+  note_removal(key, old);
   keys_.erase(key);
   weigh(recorded(key).size());
   emit(next_id(), event, key);
+}
+
+void Keyspace::note_removal(std::string_view key, const KeyHeader& header) {
+  if (!feature_level().has_exact_watch()) return;
+  removals_.add({Removal::name_of(key), header.modified.revision});
+}
+
+void Keyspace::note_removal_of_all(uint32_t source, std::initializer_list<uint32_t> left,
+                                   std::optional<uint64_t> written) {
+  if (!feature_level().has_exact_watch()) return;
+  if (keys_.exact_count(source) > kFewKeysMax) {
+    const uint64_t newest = written.value_or(changed() ? revision_ : revision_ - 1);
+    for (const uint32_t database : left) removals_.add({Removal::name_of_all(database), newest});
+    return;
+  }
+  keys_.for_each(source, {}, [&](std::string_view key, const Record& record) {
+    for (const uint32_t database : left) {
+      removals_.add({Removal::name_of(joined_qualified(database, key)),
+                     written.value_or(record.header.modified.revision)});
+    }
+    return true;
+  });
 }
 
 // Ids must not depend on whether anyone wants the events, so the changes are counted without
@@ -352,7 +377,9 @@ void Keyspace::clear() {
     if (!tell_cleared(database) || small) continue;
     abandon_space(*this, keys_.replace(database));
   }
-  if (small) keys_.erase_all();
+  if (!small) return;
+  if (feature_level().has_exact_watch()) removals_.keep_newest(view_);
+  keys_.erase_all();
 }
 
 void Keyspace::clear(uint32_t database) {
@@ -367,6 +394,7 @@ bool Keyspace::tell_cleared(uint32_t database) {
   const uint64_t keys = keys_.exact_count(database);
   if (keys == 0) return keys_.databases().recount_from() != nullptr;
   if (audit_ != nullptr) audit_->database_changed(coming_id(), "flushed", database);
+  note_removal_of_all(database, {database}, std::nullopt);
   change_many({database}, keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
       if (!is_cache(database)) note_flushed(record);
@@ -384,6 +412,7 @@ void Keyspace::swap(uint32_t first, uint32_t second) {
     for (const uint32_t each : {first, second})
       audit_->database_changed(coming_id(), "swapped", each);
   }
+  for (const uint32_t each : {first, second}) note_removal_of_all(each, {first, second}, revision_);
   // A snapshot goes with the first event of its key, so that one must be recorded.
   if (is_cache(first)) std::swap(first, second);
   change_many({first, second}, 2 * keys, [&] {
@@ -417,10 +446,16 @@ void Keyspace::begin(uint64_t revision, bool atomic) {
   created_before_.clear();
 }
 
+void Keyspace::finish() {
+  keys_.save();
+  removals_.save(*transaction_);
+}
+
 void Keyspace::expire(std::string_view key) {
   CHECK(transaction_ != nullptr);
   if (const std::optional<KeyHeader> header = keys_.header(key)) {
     leave_value(keys_.stored_name(key), *header, Value::kRemoved);
+    note_removal(key, *header);
   }
   keys_.erase(key);
   weigh(recorded(key).size());

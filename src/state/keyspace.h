@@ -22,6 +22,7 @@
 #include "state/event.h"
 #include "state/history_recorder.h"
 #include "state/key_store.h"
+#include "state/removals.h"
 #include "state/script_context.h"
 #include "state/string_value.h"
 #include "state/work_limits.h"
@@ -85,6 +86,7 @@ class Keyspace {
   storage::View& view() { return view_; }
   // For iterating over keys. Includes due keys: see due().
   KeyStore& keys() { return keys_; }
+  const Removals& removals() const { return removals_; }
   // The database that the current command runs in.
   uint32_t database() const { return database_; }
   void select(uint32_t database) { database_ = database; }
@@ -212,7 +214,7 @@ class Keyspace {
   void begin(uint64_t revision, bool atomic);
   void make_atomic() { atomic_ = true; }
   // Call this after the last change of a transaction.
-  void finish() { keys_.save(); }
+  void finish();
   bool changed() const { return changes_ > 0; }
   uint64_t changes() const { return changes_; }
   // The id of the last change since begin().
@@ -261,6 +263,11 @@ class Keyspace {
   void record(EventId id, const EventKind& kind, std::string_view key,
               std::optional<std::string_view> value, std::string_view delta = {});
   bool tell_cleared(uint32_t database);
+  void note_removal(std::string_view key, const storage::KeyHeader& header);
+  // Every key of `source` leaves the databases `left`. `written` is for the Removal of each key,
+  // which otherwise has the key's own.
+  void note_removal_of_all(uint32_t source, std::initializer_list<uint32_t> left,
+                           std::optional<uint64_t> written);
   void weigh(size_t bytes);
   // Below the level of databases, the history and the weights have keys as older members do.
   std::string_view recorded(std::string_view key) const {
@@ -301,6 +308,7 @@ class Keyspace {
   storage::View& view_;
   storage::Transaction* const transaction_;  // null for reads
   KeyStore keys_;
+  Removals removals_;
   uint32_t database_ = 0;
   const UnixMillis now_;
   uint64_t random_;  // for reads

@@ -47,9 +47,9 @@ TEST(Batch, ReadsBackWhatWasAdded) {
   ASSERT_TRUE(reader.next(item));
   const auto& transaction = std::get<BatchTransaction>(item);
   ASSERT_EQ(transaction.watches.size(), 2U);
-  EXPECT_EQ(transaction.watches[0].first, "w");
-  EXPECT_EQ(transaction.watches[0].second, (EventId{300, 2}));
-  EXPECT_EQ(transaction.watches[1].second, EventId{});
+  EXPECT_EQ(transaction.watches[0].key, "w");
+  EXPECT_EQ(transaction.watches[0].modified, (EventId{300, 2}));
+  EXPECT_EQ(transaction.watches[1].modified, EventId{});
   ASSERT_EQ(transaction.commands.size(), 2U);
   EXPECT_EQ(transaction.commands[1], Views({"DEL", ""}));
   ASSERT_TRUE(reader.next(item));

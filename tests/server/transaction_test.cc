@@ -182,6 +182,20 @@ TEST(Watch, StopsATransactionWhoseKeyExpired) {
   EXPECT_EQ(client.run("EXEC").type, resp::Value::Type::kNullArray);
 }
 
+TEST(Watch, StopsATransactionWhoseKeyHasComeAndGone) {
+  NodeHarness harness;
+  TestClient client(harness);
+  TestClient other(harness);
+  for (const char* command : {"GET", "INCR"}) {
+    client.run("WATCH", "lock");
+    other.run("SET", "lock", "1");
+    other.run("DEL", "lock");
+    client.run("MULTI");
+    client.run(command, "balance");
+    EXPECT_EQ(client.run("EXEC").type, resp::Value::Type::kNullArray) << command;
+  }
+}
+
 TEST(Watch, IsForgottenByUnwatchExecAndDiscard) {
   NodeHarness harness;
   TestClient client(harness);

@@ -56,7 +56,7 @@ struct ItemText {
   }
   std::string operator()(const command::BatchTransaction& item) const {
     std::string text;
-    for (const auto& [key, id] : item.watches) {
+    for (const auto& [key, id, since] : item.watches) {
       const std::string_view shown = command::is_well_formed(key) ? command::shown_key(key) : key;
       text += fmt::format("WATCH {} at {}; ", shortened(shown), id);
     }

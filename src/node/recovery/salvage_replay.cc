@@ -62,7 +62,9 @@ std::vector<LoggedItem> items_of(const command::CommandTable& table, std::string
     if (const auto* single = std::get_if<command::BatchCommand>(&read)) add(single->args);
     if (const auto* transaction = std::get_if<command::BatchTransaction>(&read)) {
       std::ranges::for_each(transaction->commands, add);
-      for (const auto& [key, modified] : transaction->watches) item.watched.push_back(modified);
+      for (const auto& [key, modified, since] : transaction->watches) {
+        item.watched.push_back(std::max(modified, EventId{since.value_or(0), 0}));
+      }
     }
   }
   return items;

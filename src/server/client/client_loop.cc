@@ -394,6 +394,7 @@ void ClientLoop::housekeeping() {
   read_points_.look_after();
   wind_down_.look_after();
   blocked_writes_.look_after();
+  transactions().tick();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   notice_foreign_ids();

@@ -79,11 +79,6 @@ bool on_data(const QueuedCommand& command) {
   return !std::holds_alternative<command::Local>(command.spec->handler);
 }
 
-EventId last_change(command::Keyspace& keys, std::string_view key) {
-  const std::optional<storage::KeyHeader> header = keys.keys().header(key);
-  return header && !keys.due(*header) ? header->modified : EventId{};
-}
-
 std::vector<resp::Protocol> data_protocols(const Session& session, const Users& users,
                                            const std::vector<QueuedCommand>& commands) {
   auto is_hello = [](const QueuedCommand& queued) {
@@ -111,10 +106,7 @@ bool read_unless_changed(command::Keyspace& keys, std::span<const command::Watch
   running.cut = false;
   running.scripts.begin(running.scripts.with_arguments);
   keys.script().trace = &running.scripts;
-  const bool unchanged = std::ranges::all_of(watched, [&](const command::Watched& each) {
-    return last_change(keys, each.key) == each.modified;
-  });
-  if (!unchanged) return false;
+  if (!command::are_unchanged(keys, watched)) return false;
   for (const QueuedCommand& queued : running.commands) {
     if (!on_data(queued)) continue;
     std::string text;

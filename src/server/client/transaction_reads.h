@@ -32,10 +32,6 @@ EventId seen_after(const command::ReachedRevision& reached, uint64_t changes);
 bool on_data(const QueuedCommand& command);
 bool changes_data(const QueuedCommand& command);
 
-// The last change of a key; {} if the key does not exist. This does not count as an access by a
-// command.
-EventId last_change(command::Keyspace& keys, std::string_view key);
-
 // The protocol of the reply to each command on data. Empty if there is no HELLO among the commands,
 // so that all have the same.
 std::vector<resp::Protocol> data_protocols(const Session& session, const Users& users,

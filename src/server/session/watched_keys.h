@@ -1,16 +1,18 @@
-// WatchedKeys: the keys that a connection has given to WATCH, each with its last change at that
-// time.
+// WatchedKeys: the keys that a connection has given to WATCH, each with what was noted of it.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "command/batch.h"
+#include "command/watched.h"
 
 namespace kvorum::server {
 
@@ -20,11 +22,16 @@ class WatchedKeys {
   size_t size() const { return keys_.size(); }
   // Counted like the arguments of queued commands.
   size_t bytes() const { return bytes_; }
-  static size_t bytes_of(std::string_view key) { return key.size() + sizeof(command::Watched); }
+  static size_t bytes_of(std::string_view key) {
+    return key.size() + sizeof(std::string) + sizeof(EventId);
+  }
 
   bool contains(std::string_view key) const { return keys_.contains(key); }
-  void add(std::string_view key, EventId modified) {
-    if (keys_.emplace(key, modified).second) bytes_ += bytes_of(key);
+  // A key that is watched already keeps what was noted first.
+  void add(const command::WatchedView& watched) {
+    if (keys_.emplace(watched.key, Noted{watched.modified, watched.since}).second) {
+      bytes_ += bytes_of(watched.key);
+    }
   }
   void clear() {
     keys_.clear();
@@ -37,18 +44,41 @@ class WatchedKeys {
     taken.reserve(keys_.size());
     while (!keys_.empty()) {
       auto key = keys_.extract(keys_.begin());
-      taken.push_back({std::move(key.key()), key.mapped()});
+      taken.push_back({std::move(key.key()), key.mapped().modified, key.mapped().since});
     }
     bytes_ = 0;
     return taken;
   }
 
+  void append_to(std::vector<command::WatchedView>& watched) const {
+    for (const auto& [key, noted] : keys_) watched.push_back({key, noted.modified, noted.since});
+  }
+  // Takes what find_changes() has said at `revision`, in the order of append_to(). Returns the end
+  // of the answers that it has used.
+  using Changed = std::vector<bool>::const_iterator;
+  Changed renew(uint64_t revision, Changed changed) {
+    for (auto& [key, noted] : keys_) {
+      const bool has_changed = *changed++;
+      if (!noted.since) continue;
+      noted = has_changed ? Noted{kMatchesNothing, std::nullopt} : Noted{noted.modified, revision};
+    }
+    return changed;
+  }
+
   // WATCH was refused. If the client ignores this error, EXEC must not run without checking the
   // keys.
   bool refused = false;
+  bool listed = false;  // by the loop's WatchRenewal
 
  private:
-  std::map<std::string, EventId, std::less<>> keys_;
+  static constexpr EventId kMatchesNothing{std::numeric_limits<uint64_t>::max(), 0};
+
+  struct Noted {  // see command::BasicWatched
+    EventId modified;
+    std::optional<uint64_t> since;
+  };
+
+  std::map<std::string, Noted, std::less<>> keys_;
   size_t bytes_ = 0;
 };
 

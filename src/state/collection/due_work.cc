@@ -140,6 +140,7 @@ uint64_t do_piece(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
       return rows_max;
     case DueWork::kDatabases:
     case DueWork::kSpaceBudget:
+    case DueWork::kRemovals:
       break;
   }
   CHECK(false, "unknown work is due");

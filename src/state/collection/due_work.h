@@ -28,6 +28,7 @@ enum class DueWork : uint8_t {
   kRemoveRows = 5,    // name: the row after the last one; progress: the next row
   kRepairKeys = 6,    // since feature level 6; see KeyStore::repair
   kSpaceBudget = 7,   // never due; since feature level 11; see space_budget.h
+  kRemovals = 8,      // never due; since feature level 12; see removals.h
 };
 
 // The earliest time at which keys expire or other work is due; 0: never.

@@ -81,17 +81,16 @@ void Transactions::watch(ClientContext& client, command::Args keys) {
     session.watched.refused = true;
     return client.reply().error(error);
   }
-  std::vector<EventId> changes(keys.size());
+  std::vector<command::WatchedView> watched(keys.size());
   const bool whole = short_reads_.inspect([&](command::Keyspace& keyspace) {
-    for (size_t i = 0; i < keys.size(); ++i) changes[i] = last_change(keyspace, keys[i]);
+    for (size_t i = 0; i < keys.size(); ++i) watched[i] = command::watch(keyspace, keys[i]);
   });
   if (!whole) {
     session.watched.refused = true;
     return client.reply().error(why_view_is_lost(context_.node.state));
   }
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (!session.watched.contains(keys[i])) session.watched.add(keys[i], changes[i]);
-  }
+  for (const command::WatchedView& each : watched) session.watched.add(each);
+  renewal_.add(session);
   client.reply().ok();
 }
 

@@ -8,6 +8,7 @@
 
 #include "server/client/dispatch/pipelining.h"
 #include "server/client/dispatch/queued_replies.h"
+#include "server/client/dispatch/watch_renewal.h"
 
 namespace kvorum::server {
 
@@ -37,6 +38,7 @@ class Transactions {
         users_(users),
         tracking_(tracking),
         blocked_(blocked),
+        renewal_(context.sessions, short_reads),
         exec_(context.node.table.find_name("exec")) {}
 
   // These write the reply.
@@ -51,6 +53,9 @@ class Transactions {
   bool is_sent_at_once(const Session& session);
   // Instead of execute(), if the transaction only reads and rides with a batch. False: it does not.
   bool ride(Session& session, const Call& call);
+
+  // Call this several times a second.
+  void tick() { renewal_.tick(); }
 
  private:
   std::string watch_refusal(const Session& session, command::Args keys) const;
@@ -75,6 +80,7 @@ class Transactions {
   const Users& users_;
   ClientTracking& tracking_;
   BlockedWrites& blocked_;
+  WatchRenewal renewal_;
   const command::CommandSpec* const exec_;
 };
 
