@@ -146,8 +146,16 @@ enum Flag : uint32_t {
 // What a local command needs besides its connection and its node.
 enum class Needs : uint8_t {
   kNothing,
-  kStore,   // it reads the store, although @read must not grant it (SYNC)
+  // It copies the data, so it waits for a linearizable read point, whatever the session's level. A
+  // transaction that contains it waits too.
+  kAllWrites,
   kLeader,  // it is passed on to the leader
+};
+
+// For a command that needs all writes only with some arguments.
+struct Waiver {
+  bool (*applies)(Args args);
+  std::string_view advice;  // follows the error if there is no read point
 };
 
 // When the server's dispatch runs a local command.
@@ -161,6 +169,7 @@ struct LocalRules {
   // A node serves it before it has the cluster's keys and users. It must not show a key, a user, an
   // option or another client, or change anything but its own connection.
   bool while_joining = false;
+  const Waiver* waiver = nullptr;
 };
 
 // For the few commands that the server's dispatch has rules of their own for.

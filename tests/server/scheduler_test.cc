@@ -293,6 +293,20 @@ TEST_F(ReadPointsTest, HoldForTheConsistencyTheyWereAskedForAlone) {
   EXPECT_FALSE(may_read(100));
 }
 
+TEST_F(ReadPointsTest, AreOnlyLinearizableIfNoLeaseWasAllowed) {
+  first_.consistency = Consistency::kLease;
+  grant(read(100), 1, 1);
+  ASSERT_TRUE(may_read(100));
+  EXPECT_EQ(first_.read_point.linearizable_to, 0U);
+  points_.wait_linearizable(first_);
+  points_.finish_turn();
+  EXPECT_THAT(asked_, ElementsAre(Pair(1, true), Pair(2, false)));
+  grant(2, 1, 1);
+  EXPECT_EQ(first_.read_point.linearizable_to, 100U);
+  grant(read(200), 1, 1);
+  EXPECT_EQ(first_.read_point.linearizable_to, 100U);
+}
+
 TEST_F(ReadPointsTest, ForgetThoseWhoLeft) {
   const uint64_t context = read(100);
   scheduler_.cancel(first_, Cancel::kGone);

@@ -56,9 +56,10 @@ struct LocalFamily {
   constexpr LocalFamily as(command::Role own) const {
     return {group, categories, flags, keys, own, rules};
   }
-  constexpr LocalFamily needs(command::Needs what) const {
+  constexpr LocalFamily needs(command::Needs what, const command::Waiver* waiver = nullptr) const {
     LocalFamily changed = *this;
     changed.rules.needs = what;
+    changed.rules.waiver = waiver;
     return changed;
   }
   constexpr LocalFamily independent() const { return set(&command::LocalRules::independent); }

@@ -25,8 +25,6 @@ void configure_sync(ClientContext& client, command::Args args) {
     if (same_word(args[i], "rdb-only")) {
       if (value != "0" && value != "1") return client.reply().error(command::errors::kSyntax);
       session.rdb.wanted = value == "1";
-      // The file must contain every acknowledged write, whatever the default for reads is.
-      if (session.rdb.wanted) session.choose_consistency(Consistency::kLinearizable, std::nullopt);
     } else if (same_word(args[i], "rdb-filter-only")) {
       if (!same_word(value, "functions")) return client.reply().error(command::errors::kSyntax);
       session.rdb.functions_only = true;
@@ -48,7 +46,7 @@ constexpr command::CommandSpec kSyncRows[] = {
               "3.0.0", "O(1)", "Choose what SYNC sends", "[option value [option value ...]]",
               configure_sync),
     local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection)
-                  .needs(command::Needs::kStore),
+                  .needs(command::Needs::kAllWrites),
               "sync", 1, "1.0.0", "O(N) where N is the size of the data",
               "Send all data as an RDB file", "", send_rdb_file),
     local_row(kServerAdmin.with(command::kFlagNoMulti | command::kFlagNeedsConnection), "psync", -3,

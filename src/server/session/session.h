@@ -87,6 +87,7 @@ struct ReadPoint {
   uint64_t ask = 0;         // the number of the open question to the leader; 0 if there is none
   uint64_t asked_for = 0;   // what had arrived when that was asked
   uint64_t granted_to = 0;  // commands that end at or before this position may read
+  uint64_t linearizable_to = 0;  // the same, without the read points that rest on a lease
   // The command that waits for it, when it began to, and what had arrived by then.
   uint64_t command_end = 0;
   Monotonic waits_since{0};

@@ -53,6 +53,19 @@ std::optional<Verdict> Admission::before_read(Session& session, const Call& call
   return answers_.refuse(session, call, stale);
 }
 
+std::optional<Verdict> Admission::before_copy(Session& session, const Call& call,
+                                              const command::CommandSpec& copier) {
+  if (session.input.command_end <= session.read_point.linearizable_to) return std::nullopt;
+  if (session.input.command_end > session.deadlines.expired_to) {
+    read_points_.wait_linearizable(session);
+    return Verdict::kWait;
+  }
+  std::string error(ReadPoints::refusal(session));
+  if (const command::Waiver* waiver = copier.rules.waiver)
+    error.append(". ").append(waiver->advice);
+  return refuse(session, call, error);
+}
+
 // In a batch, the write would get a whole timeout again. So it only joins one if there is a leader.
 std::optional<Verdict> Admission::before_stalled_write(Session& session, const Call& call) {
   const bool has_leader = loop_.node.state.leader_id.load() != 0;

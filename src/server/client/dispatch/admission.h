@@ -27,6 +27,9 @@ class Admission {
 
   // These return nullopt if the command may go on.
   std::optional<Verdict> before_read(Session& session, const Call& call);
+  // For Needs::kAllWrites. `copier` is the row of the call, or of a command in its transaction.
+  std::optional<Verdict> before_copy(Session& session, const Call& call,
+                                     const command::CommandSpec& copier);
   std::optional<Verdict> before_write(Session& session, const Call& call) {
     if (session.input.command_end > session.deadlines.stalled_to) return std::nullopt;
     return before_stalled_write(session, call);

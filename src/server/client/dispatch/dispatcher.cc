@@ -28,8 +28,23 @@ using command::Role;
 
 // Whether a local command reads the store, and so depends on the session's consistency level.
 bool reads_store(const CommandSpec& spec) {
-  return is_local(spec) && (has_flag(spec, command::kFlagWrite | command::kFlagReadOnly) ||
-                            spec.rules.needs == command::Needs::kStore);
+  return is_local(spec) && has_flag(spec, command::kFlagWrite | command::kFlagReadOnly);
+}
+
+bool needs_all_writes(const Call& call) {
+  const command::LocalRules& rules = call.spec->rules;
+  return rules.needs == command::Needs::kAllWrites &&
+         (rules.waiver == nullptr || !rules.waiver->applies(call.args));
+}
+
+// The row of the first queued command that needs all writes; null if there is none.
+const CommandSpec* copier_in(const QueuedTransaction& transaction) {
+  for (const QueuedCommand& queued : transaction.commands) {
+    if (queued.spec->rules.needs != command::Needs::kAllWrites) continue;
+    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    if (needs_all_writes({queued.spec, args})) return queued.spec;
+  }
+  return nullptr;
 }
 
 std::string subscriber_refusal(const CommandSpec& spec) {
@@ -82,7 +97,7 @@ bool needs_empty_queue(const Session& session, const Call& call) {
 
 bool needs_read_point(const Session& session, const Call& call) {
   if (call.is(Role::kExec)) return session.transaction.open && !will_abort(session);
-  return call.is(Role::kWatch) || reads_store(*call.spec);
+  return call.is(Role::kWatch) || reads_store(*call.spec) || needs_all_writes(call);
 }
 
 // Most joins take milliseconds. But commands that are made to work without a leader never wait for
@@ -226,8 +241,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
       !spec.rules.while_subscribed) {
     return subscriber_refusal(spec);
   }
-  if (session.monitor &&
-      (!is_local(spec) || reads_store(spec) || has_flag(spec, command::kFlagPubSub))) {
+  if (session.monitor && (!is_local(spec) || reads_store(spec) || needs_all_writes(call) ||
+                          has_flag(spec, command::kFlagPubSub))) {
     return "ERR Replica can't interact with the keyspace";
   }
   if (session.transaction.open && has_flag(spec, command::kFlagNoMulti)) {
@@ -416,6 +431,11 @@ Verdict Dispatcher::run_transaction(Session& session, const Call& call) {
   if (std::ranges::any_of(session.transaction.commands, changes_data)) {
     if (const std::optional<Verdict> held = admission_.before_write(session, call)) return *held;
   }
+  if (const CommandSpec* copier = copier_in(session.transaction)) {
+    if (!session.requests.empty()) return Verdict::kWait;
+    if (const std::optional<Verdict> held = admission_.before_copy(session, call, *copier))
+      return *held;
+  }
   if (!to_.transactions.is_sent_at_once(session)) {
     if (to_.transactions.ride(session, call)) return Verdict::kDone;
     const bool follows_messages = session.requests.in_batch() == 0 && only_publishes(session);
@@ -432,7 +452,10 @@ Verdict Dispatcher::run_local(Session& session, const Call& call) {
   if (call.is(Role::kChangesUsers)) {
     if (const std::optional<Verdict> held = admission_.before_write(session, call)) return *held;
   }
-  if (reads_store(*call.spec) || subscribes_to(is_state_channel, session, call)) {
+  if (needs_all_writes(call)) {
+    if (const std::optional<Verdict> held = admission_.before_copy(session, call, *call.spec))
+      return *held;
+  } else if (reads_store(*call.spec) || subscribes_to(is_state_channel, session, call)) {
     if (const std::optional<Verdict> held = admission_.before_read(session, call)) return *held;
   } else if (needs_read_point(session, call)) {
     if (call.is(Role::kExec)) return run_transaction(session, call);

@@ -14,7 +14,7 @@ std::string_view ReadPoints::refusal(const Session& session) {
          "again";
 }
 
-void ReadPoints::wait(Session& session, Monotonic until) {
+void ReadPoints::wait(Session& session, Monotonic until, bool lease) {
   ReadPoint& point = session.read_point;
   const InputPositions& input = session.input;
   const Monotonic now = host_.request_time();
@@ -26,7 +26,6 @@ void ReadPoints::wait(Session& session, Monotonic until) {
   if (point.ask == 0) {
     point.ask = ++last_ask_;
     point.asked_for = input.received;
-    const bool lease = session.consistency == Consistency::kLease;
     new_askers_[lease ? 1 : 0].push_back({session.reference(), point.ask});
   }
   const Monotonic left = point.waits_since + host_.request_timeout() - now;
@@ -47,7 +46,7 @@ void ReadPoints::finish_turn() {
   for (const bool lease : {true, false}) {
     std::vector<Asker>& askers = new_askers_[lease ? 1 : 0];
     if (askers.empty()) continue;
-    questions_.emplace(++last_context_, Question{std::exchange(askers, {})});
+    questions_.emplace(++last_context_, Question{std::exchange(askers, {}), lease});
     host_.ask(last_context_, lease);
   }
 }
@@ -78,7 +77,8 @@ void ReadPoints::end(uint64_t context, bool reached) {
     Session* const session = find(asker);
     if (session == nullptr) continue;
     ReadPoint& point = session->read_point;
-    point = {.granted_to = std::max(point.granted_to, point.asked_for)};
+    point = {.granted_to = std::max(point.granted_to, point.asked_for),
+             .linearizable_to = question.mapped().lease ? point.linearizable_to : point.asked_for};
     session->deadlines.note_progress();
     scheduler_.wake(*session, Awaited::kReadPoint);
   }

@@ -30,7 +30,11 @@ class ReadPoints {
   ReadPoints(Host& host, Scheduler& scheduler) : host_(host), scheduler_(scheduler) {}
 
   // Suspends the session's current command until it may read, its time is over, or `until`.
-  void wait(Session& session, Monotonic until = kNoDeadline);
+  void wait(Session& session, Monotonic until = kNoDeadline) {
+    wait(session, until, session.consistency == Consistency::kLease);
+  }
+  // The same, but the leader must not answer from its lease, whatever the session's level.
+  void wait_linearizable(Session& session) { wait(session, kNoDeadline, false); }
   // Call this before a command that has waited is tried again. If its time is over, this moves
   // Deadlines::expired_to.
   void check_deadline(Session& session) const;
@@ -51,9 +55,11 @@ class ReadPoints {
   };
   struct Question {
     std::vector<Asker> askers;
+    bool lease = false;
     bool granted = false;
   };
 
+  void wait(Session& session, Monotonic until, bool lease);
   Session* find(const Asker& asker);
   void end(uint64_t context, bool reached);
 
