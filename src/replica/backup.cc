@@ -56,6 +56,7 @@ std::optional<Backup> parse_manifest_lines(std::string_view lines) {
   }
   backup.cluster = values.at("cluster");
   backup.last = {raft::Term(term), raft::Index(index)};
+  if (values.contains("stale")) backup.stale = values.at("stale") != "no";
   std::istringstream each{std::string(lines)};
   for (std::string line; std::getline(each, line);) {
     if (!line.starts_with("file ")) continue;
@@ -117,14 +118,19 @@ Status copy_file(const fs::path& from, const File& expected, bool has_checksum,
   return storage::sync_path(to);
 }
 
-Status write_files(storage::Store& store, const std::string& folder, const std::string& cluster,
+Status write_files(storage::Store& store, const BackupOrder& order, const std::string& cluster,
                    UnixMillis now, const BackupWatch& watch) {
-  const std::string files = fs::path(folder) / kStore;
+  const std::string files = fs::path(order.folder) / kStore;
   auto source = store.open_backup();
   if (!source) return tl::unexpected(source.error());
+  const storage::AppliedState state = (*source)->applied_state();
+  // The store may have been replaced since its checkpoint was taken.
+  if (state.applied.index < order.at_least) {
+    return fail("the checkpoint ends at index {}, but {} is needed: try again", state.applied.index,
+                order.at_least);
+  }
   auto copied = storage::copy_backup(**source, files, watch.may_go_on);
   if (!copied) return tl::unexpected(copied.error());
-  const storage::AppliedState state = (*source)->applied_state();
   source->reset();
   const auto may_read = [&watch](uint64_t) {
     watch.scrubs_a_page();
@@ -136,9 +142,10 @@ Status write_files(storage::Store& store, const std::string& folder, const std::
     return fail("the backup could not be verified, and was removed: {}. Ask another node",
                 scrubbed.reason);
   }
-  const Backup backup{
-      cluster, now, state.applied, state.revision, state.key_count, std::move(*copied), files};
-  return write_manifest(folder, backup);
+  Backup backup{cluster, now, state.applied, state.revision, state.key_count, std::move(*copied),
+                files};
+  backup.stale = order.stale;
+  return write_manifest(order.folder, backup);
 }
 
 // Returns whether `folder` is inside a node's data folder. A backup there would be lost with the
@@ -168,6 +175,7 @@ std::string manifest_of(const Backup& backup) {
       fmt::format("format {}\ncluster {}\ntaken_ms {}\nterm {}\nindex {}\nrevision {}\nkeys {}\n",
                   kFormat, backup.cluster, backup.taken_ms, backup.last.term, backup.last.index,
                   backup.revision, backup.keys);
+  if (backup.stale) text += fmt::format("stale {}\n", *backup.stale ? "yes" : "no");
   for (const File& file : backup.files) {
     text += fmt::format("file {:08x} {} {}\n", file.checksum, file.bytes, file.name);
   }
@@ -201,8 +209,9 @@ Result<std::string> place_of_backup(const std::string& root, std::string_view na
   return elsewhere.string();
 }
 
-Status write_backup(storage::Store& store, const std::string& folder, const std::string& cluster,
+Status write_backup(storage::Store& store, const BackupOrder& order, const std::string& cluster,
                     UnixMillis now, const BackupWatch& watch) {
+  const std::string& folder = order.folder;
   if (is_among_files_of_node(folder)) {
     return fail("{} is inside the data of a node: choose another folder for the backup", folder);
   }
@@ -214,7 +223,7 @@ Status write_backup(storage::Store& store, const std::string& folder, const std:
   if (!present->empty()) {
     return fail("the folder {} is not empty: choose another one for the backup", folder);
   }
-  Status written = write_files(store, folder, cluster, now, watch);
+  Status written = write_files(store, order, cluster, now, watch);
   if (written) written = storage::sync_path(storage::parent_folder(folder));
   std::error_code ignored;
   if (!written) fs::remove_all(fs::path(folder) / kStore, ignored);

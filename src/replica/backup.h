@@ -4,10 +4,12 @@
 //   manifest = checked lines (base/checked_lines.h):
 //     format 1 | cluster <id> | taken_ms <Unix time> | term, index: of the last entry
 //     revision <number> | keys <number> | file <CRC-32C> <bytes> <name>, one for each file
+//     stale yes|no, optional: whether it may lack writes that were acknowledged before it began
 //
 // Older versions copied the files directly to the folder and wrote no manifest.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,7 +31,11 @@ struct Backup {
   std::vector<storage::CopiedFile> files;
   std::string store;         // the folder that contains them
   bool has_manifest = true;  // without one, only the files' names and sizes are known
+  std::optional<bool> stale = std::nullopt;  // nothing: its writer has not recorded that
 };
+
+inline constexpr std::string_view kStaleBackup =
+    "this backup is stale: it may lack writes that were acknowledged before it was taken";
 
 // A node's refusal to send a checkpoint. It ends with that other transfer.
 inline constexpr std::string_view kSendsAnotherBackup = "this node is sending another base backup";
@@ -45,15 +51,20 @@ Result<Backup> parse_manifest(std::string_view text, const std::string& name);
 // `root`, unless `anywhere` is set: then any other path is taken from the working directory.
 Result<std::string> place_of_backup(const std::string& root, std::string_view name, bool anywhere);
 
+struct BackupOrder {
+  std::string folder;    // must be absent or empty
+  raft::Index at_least;  // the backup fails if the checkpoint ends before this entry
+  bool stale = false;
+};
+
 struct BackupWatch {
   storage::MayCopy may_go_on;
   std::function<void()> scrubs_a_page;
   std::function<void()> copy_is_damaged;
 };
 
-// Copies the last checkpoint to `folder`, which must be absent or empty, and scrubs the copy. If
-// this fails, the copied files are removed.
-Status write_backup(storage::Store& store, const std::string& folder, const std::string& cluster,
+// Copies the last checkpoint, and scrubs the copy. If this fails, the copied files are removed.
+Status write_backup(storage::Store& store, const BackupOrder& order, const std::string& cluster,
                     UnixMillis now, const BackupWatch& watch);
 // Completes a backup whose files are durably in `folder`.
 Status write_manifest(const std::string& folder, const Backup& backup);

@@ -1,7 +1,5 @@
 #include "replica/backup_writer.h"
 
-#include "replica/backup.h"
-
 namespace kvorum::replica {
 
 BackupWriter::BackupWriter(storage::Store& store, const Clock& clock, NodeState& state,
@@ -21,7 +19,7 @@ bool BackupWriter::drain() {
       if (!state_.exhausts_disk(used)) return ok();
       return fail("the backup takes so long that its checkpoint could fill this node's disk");
     };
-    order.done(write_backup(store_, order.folder, cluster_, clock_.wall_ms(),
+    order.done(write_backup(store_, order.backup, cluster_, clock_.wall_ms(),
                             {may_go_on, step, [this] { state_.scrub.request(); }}));
   }
   inbox_.clear();

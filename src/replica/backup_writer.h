@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/mailbox.h"
 #include "base/waker.h"
+#include "replica/backup.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
 #include "storage/store/store.h"
@@ -20,15 +21,15 @@ class BackupWriter final : public Stage {
   BackupWriter(storage::Store& store, const Clock& clock, NodeState& state, std::string cluster,
                Waker& waker);
 
-  // Copies the last checkpoint to `folder`, and verifies the copy.
-  void post(std::string folder, Completion done) {
-    mailbox_.post({std::move(folder), std::move(done)});
+  // Copies the last checkpoint, and verifies the copy.
+  void post(BackupOrder backup, Completion done) {
+    mailbox_.post({std::move(backup), std::move(done)});
   }
   bool drain() override;
 
  private:
   struct Order {
-    std::string folder;
+    BackupOrder backup;
     Completion done;
   };
 

@@ -3,6 +3,7 @@ if(NOT TARGET kvorum)
 endif()
 kvorum_process_test(maintenance.check SCRIPT check_test.py LABELS cli IN_CI_WITH address)
 kvorum_process_test(maintenance.backup SCRIPT backup_test.py LABELS cli IN_CI_WITH address thread)
+kvorum_process_test(maintenance.stale_backup SCRIPT stale_backup_test.py SECONDS 10 LABELS cli)
 kvorum_process_test(maintenance.archive SCRIPT archive_test.py SECONDS 40 LABELS cli long)
 kvorum_process_test(maintenance.archive_faults SCRIPT archive_faults_test.py SECONDS 30
   LABELS cli long IN_CI_WITH thread)

@@ -40,8 +40,8 @@ struct BackupPlan {
 
 class BackupSchedule {
  public:
-  BackupSchedule(BackupPlan plan, client::Remote& client)
-      : plan_(std::move(plan)), client_(client) {}
+  BackupSchedule(BackupPlan plan, bool allow_stale, client::Remote& client)
+      : plan_(std::move(plan)), allow_stale_(allow_stale), client_(client) {}
 
   int run() {
     cli::Millis retry = kFirstRetry;
@@ -72,6 +72,7 @@ class BackupSchedule {
   Status failed(const client::Error& error) {
     const bool elsewhere = error.kind == client::ErrorKind::kOutsideBackupFolder;
     misconfigured_ = elsewhere || error.lacks_access();
+    may_lack_writes_ = error.kind == client::ErrorKind::kUnavailable;
     if (elsewhere)
       return fail("the node uses another folder: pass it with --dir ({})", error.message);
     return fail("{}{}", error.is_reply() ? "the node refused: " : "", error.message);
@@ -101,10 +102,11 @@ class BackupSchedule {
 
   // Given a whole path, the node confirms that it means the same folder. With --dir it may know the
   // folder by another path, for example in a container.
-  Status request(const fs::path& folder) {
+  Status request(const fs::path& folder, bool stale) {
+    cli::Request words = {"RAFT", "BACKUP", plan_.dir.empty() ? folder : folder.filename()};
+    if (stale) words.emplace_back("STALE");
     auto sent = client_.connect();
-    if (sent)
-      sent = client_.send({"RAFT", "BACKUP", plan_.dir.empty() ? folder : folder.filename()});
+    if (sent) sent = client_.send(words);
     if (!sent) return failed(sent.error());
     for (const cli::Deadline end = cli::now() + kBackupPatience; cli::now() < end; wait(end)) {
       const auto reply = client_.receive(cli::now());
@@ -117,8 +119,8 @@ class BackupSchedule {
     return fail("stopped waiting for {}: remove it if the node still writes it", folder.string());
   }
 
-  Result<replica::Backup> create_verified(const fs::path& folder) {
-    if (Status written = request(folder); !written) return tl::unexpected(written.error());
+  Result<replica::Backup> create_verified(const fs::path& folder, bool stale) {
+    if (Status written = request(folder, stale); !written) return tl::unexpected(written.error());
     // More attempts would fill the node's disk with backups that nobody removes.
     if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
       misconfigured_ = true;
@@ -134,16 +136,29 @@ class BackupSchedule {
   }
 
   Status take_one() {
-    const Result<fs::path> folder = next_folder();
+    Result<fs::path> folder = next_folder();
     if (!folder) return tl::unexpected(folder.error());
-    const Result<replica::Backup> backup = create_verified(*folder);
+    Result<replica::Backup> backup = create_verified(*folder, false);
+    if (!backup && allow_stale_ && may_lack_writes_)
+      backup = create_verified(*folder += "-stale", true);
     if (!backup) {
       std::error_code ignored;
       fs::remove_all(*folder, ignored);
       return tl::unexpected(backup.error());
     }
     (void)cli::print_line(fmt::format("verified {}: {} keys", folder->string(), backup->keys));
-    Status added = add_to_series(*folder, {plan_.name, backup->cluster}, plan_.keep);
+    if (backup->stale == true) {
+      cli::report(fmt::format("{}. --keep neither counts nor removes it", replica::kStaleBackup));
+      return ok();
+    }
+    const bool is_complete = backup->stale.has_value();
+    if (!is_complete) {
+      cli::report(
+          "the node's version can't confirm that the backup has every acknowledged write, so no "
+          "older backup is removed: upgrade the node");
+    }
+    Status added =
+        add_to_series(*folder, {plan_.name, backup->cluster}, is_complete ? plan_.keep : 0);
     if (added || plan_.every.count() == 0) return added;
     // The backup is good, so the next one is not due any earlier.
     cli::report(added.error().message);
@@ -151,10 +166,12 @@ class BackupSchedule {
   }
 
   const BackupPlan plan_;
+  const bool allow_stale_;
   client::Remote& client_;
   cli::Signals signals_;
   bool stopping_ = false;
-  bool misconfigured_ = false;  // trying again would not help
+  bool misconfigured_ = false;    // trying again would not help
+  bool may_lack_writes_ = false;  // that is why the node has refused
 };
 
 int run_archive(const std::string& folder, const BackupPlan& plan,
@@ -168,8 +185,8 @@ int run_archive(const std::string& folder, const BackupPlan& plan,
   return ended ? 0 : 1;
 }
 
-int run_stream(const cli::ClientOptions& options) {
-  const Status sent = send_stream(options);
+int run_stream(const cli::ClientOptions& options, bool allow_stale) {
+  const Status sent = send_stream(options, allow_stale);
   if (!sent) cli::report(sent.error().message);
   return sent ? 0 : 1;
 }
@@ -196,6 +213,10 @@ int run_backup(const cli::Arguments& arguments) {
   flags.add("--stdout", &streams,
             "Write one backup to standard output, for 'kvorum restore -'; it comes from the first "
             "of --nodes that is up to date");
+  bool allow_stale = false;
+  flags.add("--allow-stale", &allow_stale,
+            "If the node can't confirm that it has every acknowledged write, back up what it has; "
+            "--keep ignores such a backup");
   options.add_to(flags);
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   if (!is_backup_name(plan.name)) {
@@ -208,7 +229,14 @@ int run_backup(const cli::Arguments& arguments) {
   if (streams && ::isatty(STDOUT_FILENO) != 0) {
     return flags.refuse("standard output is a terminal: redirect it to a file or a program");
   }
-  if (!streams && archive.empty() && options.nodes.find(',') != std::string::npos) {
+  const bool names_several = options.nodes.find(',') != std::string::npos;
+  if (allow_stale && (names_several || !archive.empty() || plan.every.count() != 0)) {
+    return flags.refuse(
+        "--allow-stale takes one backup of one node: omit --every and --archive, and name only "
+        "that "
+        "node in --nodes");
+  }
+  if (!streams && archive.empty() && names_several) {
     return flags.refuse("--nodes must name only the local node");
   }
   Result<client::Remote> client = options.make_client();
@@ -216,9 +244,9 @@ int run_backup(const cli::Arguments& arguments) {
   std::signal(SIGPIPE, SIG_IGN);
   // A write beyond `ulimit -f` then fails like one on a full disk.
   std::signal(SIGXFSZ, SIG_IGN);
-  if (streams) return run_stream(options);
+  if (streams) return run_stream(options, allow_stale);
   if (!archive.empty()) return run_archive(archive, plan, options);
-  return BackupSchedule(std::move(plan), *client).run();
+  return BackupSchedule(std::move(plan), allow_stale, *client).run();
 }
 
 }  // namespace kvorum::maintenance

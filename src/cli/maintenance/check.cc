@@ -115,6 +115,7 @@ class FolderCheck {
     if (!backup) return report_damage("manifest", backup.error().message);
     fmt::print("manifest: backup of cluster {}, taken {}\n", backup->cluster,
                utc_text(backup->taken_ms));
+    if (backup->stale == true) fmt::print("manifest: {}\n", replica::kStaleBackup);
     show_keys(report_store(verify_backup(*backup)).get());
   }
 

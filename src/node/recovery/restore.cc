@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "base/logger.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/plain_file.h"
 #include "node/folder/stored_state.h"
@@ -98,6 +99,7 @@ Result<std::string> restore_backup(const std::string& backup, const Config& conf
                                    RevisionsUsed used, const RollForward& roll_forward) {
   const Result<replica::Backup> found = replica::read_backup(backup);
   if (!found) return tl::unexpected(found.error());
+  if (found->stale == true) log_warning("{}", replica::kStaleBackup);
   const auto copy = [&](const std::string& to) { return replica::copy_backup_files(*found, to); };
   return restore_store({backup, copy}, config, used, roll_forward);
 }

@@ -2,10 +2,11 @@
 //   REPORT name cluster index time [time of damage] -> cluster leads staleness knows-the-archive
 //   LOG cluster term index offset  -> continues term index revision time staleness total bytes
 //   END cluster                    -> like LOG, without entries
-//   BASE cluster index             -> handle term index revision keys time (name bytes)*
+//   BASE cluster index [STALE]     -> handle term index revision keys time (name bytes)*
 //   FILE handle number offset      -> bytes
 //   DONE handle, FORGET name       -> OK
-//   SCRUB cluster -> ticket; STORE ticket -> cluster staleness damaged scrub-ended inconclusive
+//   SCRUB cluster -> ticket; STORE ticket -> cluster staleness damaged scrub-ended inconclusive 1
+// Without STALE, a base has every acknowledged write. STORE's last number says so: 1.1 lacks it.
 
 #include "server/commands/archive_commands.h"
 
@@ -126,7 +127,11 @@ void archive_log(ClientContext& client, const ArchiveCall& call) {
 }
 
 void archive_base(ClientContext& client, const ArchiveCall& call) {
-  ask_feed(client, ArchiveFeed::OpenBase{raft::Index(call.numbers[0]), {}});
+  if (!call.texts.empty() && !same_word(call.texts[0], "stale")) {
+    return client.reply().error(command::errors::kSyntax);
+  }
+  const uint64_t at_least = std::max(call.numbers[0], client.node().state.applied_index.load());
+  ask_feed(client, ArchiveFeed::OpenBase{raft::Index(at_least), {}});
 }
 
 void archive_file(ClientContext& client, const ArchiveCall& call) {
@@ -148,10 +153,10 @@ void archive_store(ClientContext& client, const ArchiveCall& call) {
   // Read first, because the scrubber writes it last.
   const bool ended = scrub.answered.load() >= call.numbers[0];
   resp::ReplyWriter& reply = client.reply();
-  reply.array(5);
+  reply.array(6);
   reply.bulk(node.identity.cluster);
   write_staleness(reply, node.state.staleness(node.clock.monotonic()));
-  for (const bool flag : {scrub.damaged.load(), ended, scrub.inconclusive.load()}) {
+  for (const bool flag : {scrub.damaged.load(), ended, scrub.inconclusive.load(), true}) {
     reply.integer(flag ? 1 : 0);
   }
 }
@@ -168,7 +173,7 @@ constexpr ArchiveAction kArchiveActions[] = {
     {"forget", "t", archive_forget},
     {"end", "c", archive_end},
     {"log", "cnnn", archive_log},
-    {"base", "cn", archive_base},
+    {"base", "cnt", archive_base, 1},
     {"file", "nnn", archive_file},
     {"done", "n", archive_done},
     {"scrub", "c", archive_scrub},
@@ -195,6 +200,10 @@ Result<ArchiveCall> parse_archive_call(const ArchiveAction& action, command::Arg
 }
 
 }  // namespace
+
+bool may_serve_stale(command::Args args) {
+  return !same_word(args[2], "base") || args.size() != 5;
+}
 
 void serve_archiver(ClientContext& client, command::Args args) {
   const NodeServices& node = client.node();

@@ -6,6 +6,9 @@
 
 namespace kvorum::server {
 
+// False for a request of RAFT ARCHIVE that needs every acknowledged write.
+bool may_serve_stale(command::Args args);
+
 void serve_archiver(ClientContext& client, command::Args args);
 
 }  // namespace kvorum::server

@@ -145,7 +145,16 @@ void snapshot(ClientContext& client, Args) {
   client.node().snapshotter.post_checkpoint(answer(client.reply_after_disk()));
 }
 
+constexpr command::Waiver kStaleBackupWaiver{
+    [](Args args) { return args.size() > 3; },
+    "To back up this node although it may lack acknowledged writes, use RAFT BACKUP <name> STALE, "
+    "or kvorum backup --allow-stale"};
+
 void backup(ClientContext& client, Args args) {
+  const bool stale = kStaleBackupWaiver.applies(args);
+  if (args.size() > 4 || (stale && !command::is_word(args[3], "stale"))) {
+    return client.reply().error("ERR expected RAFT BACKUP name [STALE]");
+  }
   NodeServices& node = client.node();
   const Config& config = client.loop().config();
   // A proxy in front of the HTTP port would make every browser look local.
@@ -155,9 +164,10 @@ void backup(ClientContext& client, Args args) {
   const Result<std::string> folder =
       replica::place_of_backup(backup_folder_of(config), args[2], anywhere);
   if (!folder) return client.reply().error("ERR " + folder.error().message);
+  const replica::BackupOrder order{*folder, raft::Index(node.state.applied_index.load()), stale};
   node.snapshotter.post_checkpoint(
-      [&node, folder = *folder, done = answer(client.reply_after_disk())](const Status& taken) {
-        taken ? node.backup_writer->post(folder, done) : done(taken);
+      [&node, order, done = answer(client.reply_after_disk())](const Status& taken) {
+        taken ? node.backup_writer->post(order, done) : done(taken);
       });
 }
 
@@ -302,11 +312,12 @@ void help(ClientContext& client, Args) {
       "    Compare the state of all members now. One that differs from the majority is rebuilt.",
       "SNAPSHOT",
       "    Take a checkpoint now and drop the log that it makes superfluous.",
-      "BACKUP <name>",
+      "BACKUP <name> [STALE]",
       "    Take a checkpoint and copy it to a new folder <name> in node.backup_dir, by default "
       "beside",
       "    the data folder. 'kvorum restore' makes a new cluster from it. If node.backup_dir is",
       "    not set, a client on the node's machine may also give any path outside the data folder.",
+      "    It has every acknowledged write, or fails. STALE copies whatever this node has.",
       "ARCHIVE FORGET <name>",
       "    Stop keeping the log for a retired archive, and drop its metric. The other forms",
       "    of ARCHIVE serve 'kvorum backup --archive'.",
@@ -320,6 +331,11 @@ constexpr CommandSpec at_level(FeatureLevel level, CommandSpec row) {
   row.level = level;
   return row;
 }
+
+constexpr command::Waiver kArchiveWaiver{
+    may_serve_stale,
+    "To back up this node although it may lack acknowledged writes, use kvorum backup --stdout "
+    "--allow-stale"};
 
 constexpr LocalFamily kLeaderAdmin = kServerAdmin.needs(command::Needs::kLeader);
 
@@ -354,9 +370,12 @@ constexpr CommandSpec kRaftRows[] = {
     local_row(kServerAdmin, "raft|snapshot", 2, "7.0.0",
               "O(N) where N is what changed since the last checkpoint", "Take a checkpoint now", "",
               snapshot),
-    local_row(kServerAdmin, "raft|backup", 3, "7.0.0", "O(N) where N is the size of the data",
-              "Copy a checkpoint to a folder of the server's machine", "name", backup),
-    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti).as(command::Role::kArchive),
+    local_row(kServerAdmin.needs(command::Needs::kAllWrites, &kStaleBackupWaiver), "raft|backup",
+              -3, "7.0.0", "O(N) where N is the size of the data",
+              "Copy a checkpoint to a folder of the server's machine", "name [STALE]", backup),
+    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti)
+                  .as(command::Role::kArchive)
+                  .needs(command::Needs::kAllWrites, &kArchiveWaiver),
               "raft|archive", -4, "7.0.0", "O(N) where N is the size of the reply",
               "Serve an archive of the log", "action argument [argument ...]", serve_archiver),
     help_row(kServerAdmin, "raft|help", "7.0.0", help),

@@ -241,13 +241,11 @@ class Backup(Activity):
         Point("write", "*/backup-*/keys.wt", skip=1),
         Point("sync", "*/backup-*/manifest*"),
     ]
-    needs = CHECKPOINT
+    needs = {APPLIER, *CHECKPOINT}
     occupies = {COPY}
 
-    def prepare(self):
-        self.since = self.scene.applied_at
-
     def attempt(self):
+        self.since = time.monotonic()
         self.folder = self.subject.disk.disk / f"backup-{time.monotonic_ns()}"
         reply = self.scene.ask(self.subject, "RAFT", "BACKUP", self.folder)
         self.until = time.monotonic()
@@ -271,10 +269,10 @@ class BackupStream(Activity):
         return self.sender
 
     def prepare(self):
-        self.since = self.scene.applied_at
         self.restored = self.scene.folder / "from-stream"
 
     def attempt(self):
+        self.since = time.monotonic()
         stream = self.sender.disk / "stream"
         source = ["--nodes", f"127.0.0.1:{self.subject.port}", "--timeout", "30s"]
         command = with_faults([harness.binary(), "backup", "--stdout", *source], [self.sender])

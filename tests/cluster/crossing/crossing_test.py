@@ -74,7 +74,6 @@ def play(scene, kind, saved, event):
     options = kind.options | event.options if later_wins else event.options | kind.options
     scene.open(options, event.journal)
     scene.write("before", node=scene.subject)
-    scene.applied_at = time.monotonic()
     activity = kind(scene)
     activity.start()
     activity.await_held()

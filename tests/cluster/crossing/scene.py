@@ -41,7 +41,6 @@ class Scene:
         self.down = set()  # the nodes that the test has ended
         self.ends = collections.Counter()  # how often it has ended each
         self.jobs, self.probes, self.tools, self.steps = [], [], [], []
-        self.applied_at = None  # the subject has every write that was acknowledged by then
         self.occupied = set()  # the parts of the subject that the first activity blocks
         self.closed = False
 

@@ -100,9 +100,11 @@ Result<LogBlock> NodeLink::read_log(const std::string& cluster, std::optional<ra
 }
 
 Result<OpenBase> NodeLink::open_base(const std::string& cluster, raft::Index at_least,
-                                     const Patient& patient) {
+                                     const Patient& patient, bool stale) {
   constexpr size_t kFirstFile = 6;
-  const auto reply = ask({"BASE", cluster, std::to_string(at_least.value())}, patient);
+  cli::Request request = {"BASE", cluster, std::to_string(at_least.value())};
+  if (stale) request.emplace_back("STALE");
+  const auto reply = ask(std::move(request), patient);
   if (!reply) return tl::unexpected(reply.error());
   const std::vector<resp::Value>& fields = reply->elements;
   if (fields.size() < kFirstFile + 2) return give_up(kStrangeReply);
@@ -146,8 +148,8 @@ Result<StoreReport> NodeLink::store_report(uint64_t scrub, const Patient& patien
   const std::vector<resp::Value>& fields = reply->elements;
   if (fields.size() < 5 || !replica::is_safe_file_name(fields[0].text))
     return give_up(kStrangeReply);
-  return StoreReport{fields[0].text, staleness_of(fields[1]), fields[2].integer != 0,
-                     fields[3].integer != 0, fields[4].integer != 0};
+  return StoreReport{fields[0].text,         staleness_of(fields[1]), fields[2].integer != 0,
+                     fields[3].integer != 0, fields[4].integer != 0,  fields.size() > 5};
 }
 
 // If this does not arrive, the node closes the checkpoint a little later.

@@ -47,7 +47,8 @@ struct StoreReport {
   std::optional<cli::Millis> staleness;
   bool damaged = false;
   bool scrub_ended = false;
-  bool inconclusive = false;  // that scrub
+  bool inconclusive = false;         // that scrub
+  bool base_has_all_writes = false;  // a node of 1.1 sends whatever it has
 };
 
 class NodeLink {
@@ -67,8 +68,9 @@ class NodeLink {
   // Without `after`, the block has no records.
   Result<LogBlock> read_log(const std::string& cluster, std::optional<raft::EntryId> after,
                             const Patient& patient);
+  // With `stale`, the node does not wait until it has every acknowledged write.
   Result<OpenBase> open_base(const std::string& cluster, raft::Index at_least,
-                             const Patient& patient);
+                             const Patient& patient, bool stale = false);
   Result<std::string> read_base(uint64_t handle, size_t file, uint64_t offset,
                                 const Patient& patient);
   // Counts as a read, so that the node keeps the checkpoint open. Fails if it is closed.

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/logger.h"
 #include "cli/deadline.h"
 #include "cli/maintenance/contents.h"
 #include "net/fd.h"
@@ -79,6 +80,7 @@ Status describe_stream(BackupStreamReader& stream) {
   if (!backup) return tl::unexpected(backup.error());
   fmt::print("manifest: backup of cluster {}, taken {}\n", backup->cluster,
              utc_text(backup->taken_ms));
+  if (backup->stale == true) fmt::print("manifest: {}\n", replica::kStaleBackup);
   for (const storage::CopiedFile& file : backup->files) {
     if (Status read = stream.read_file(file, [](std::string_view) { return ok(); }); !read) {
       return read;
@@ -104,6 +106,7 @@ Result<std::string> restore_stream(const std::string& path, const Config& config
   if (!stream) return tl::unexpected(stream.error());
   const Result<replica::Backup> backup = stream->begin();
   if (!backup) return tl::unexpected(backup.error());
+  if (backup->stale == true) log_warning("{}", replica::kStaleBackup);
   const auto unpack = [&](const std::string& to) { return unpack_stream(*stream, *backup, to); };
   return server::restore_store({stream->name(), unpack}, config, used);
 }

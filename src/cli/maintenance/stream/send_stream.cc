@@ -21,7 +21,7 @@ using archive::NodeLink;
 constexpr cli::Millis kStreamPoll{10};
 constexpr cli::Millis kHoldPeriod{1000};
 // Longer than an election.
-constexpr cli::Millis kSourceStalenessMax{5000};
+constexpr cli::Millis kCatchUpMax{5000};
 constexpr cli::Millis kSourceSilenceMax = std::chrono::minutes(1);
 constexpr cli::Millis kOutputStallMax = std::chrono::minutes(15);
 // For the end of another transfer, and for the scrub.
@@ -121,18 +121,42 @@ class StreamTransfer {
   std::jthread holder_;
 };
 
-// A node that is named `alone` may be cut off: it may be the last one that is left.
-Result<archive::OpenBase> open_checkpoint(NodeLink& node, cli::Millis timeout, bool alone) {
-  const auto store =
-      node.store_report(0, [end = cli::now() + timeout] { return cli::now() < end; });
-  if (!store) return tl::unexpected(store.error());
-  if (store->damaged) return fail("{} has a damaged store: ask another node", node.address());
-  if (!store->staleness || *store->staleness > kSourceStalenessMax) {
-    const std::string stale = node.address() + " is not up to date with a majority";
-    if (!alone) return fail("{}: to back up its old data, name only this node", stale);
-    cli::report(stale + ", so the backup may lack recent writes");
+Result<archive::StoreReport> intact_store(NodeLink& node, cli::Millis timeout) {
+  auto store = node.store_report(0, [end = cli::now() + timeout] { return cli::now() < end; });
+  if (!store || !store->damaged) return store;
+  return fail("{} has a damaged store: ask another node", node.address());
+}
+
+// For a node that does not wait for the acknowledged writes before it opens a checkpoint.
+Status await_all_writes(NodeLink& node, cli::Millis timeout) {
+  for (const cli::Deadline began = cli::now();; std::this_thread::sleep_for(kStreamPoll)) {
+    const Monotonic waited = cli::now() - began;
+    const auto store = intact_store(node, timeout);
+    if (!store) return tl::unexpected(store.error());
+    if (store->staleness && *store->staleness <= waited) return ok();
+    if (waited > kCatchUpMax) break;
   }
-  return node.open_base(store->cluster, raft::Index(), [] { return true; });
+  return fail("{} is not up to date with a majority: to back up its old data, pass --allow-stale",
+              node.address());
+}
+
+bool is_busy(const Error& error) {
+  return error.message.ends_with(replica::kSendsAnotherBackup);
+}
+
+Result<archive::OpenBase> open_checkpoint(NodeLink& node, cli::Millis timeout, bool allow_stale) {
+  const auto store = intact_store(node, timeout);
+  if (!store) return tl::unexpected(store.error());
+  const auto open = [&](bool stale) {
+    return node.open_base(
+        store->cluster, raft::Index(), [] { return true; }, stale);
+  };
+  const Status ready = store->base_has_all_writes ? ok() : await_all_writes(node, timeout);
+  Result<archive::OpenBase> base = ready.and_then([&] { return open(false); });
+  const bool stale = !base && allow_stale && !is_busy(base.error());
+  if (stale) base = open(store->base_has_all_writes);
+  if (base) base->backup.stale = stale;
+  return base;
 }
 
 struct StreamSource {
@@ -140,15 +164,16 @@ struct StreamSource {
   archive::OpenBase base;
 };
 
-Result<StreamSource> open_source(std::vector<NodeLink>& nodes, cli::Millis timeout) {
+Result<StreamSource> open_source(std::vector<NodeLink>& nodes, cli::Millis timeout,
+                                 bool allow_stale) {
   const cli::Deadline end = cli::now() + kSourceWaitMax;
   for (bool first = true;; first = false) {
     std::string errors;
     bool busy = false;
     for (size_t node = 0; node < nodes.size(); ++node) {
-      Result<archive::OpenBase> base = open_checkpoint(nodes[node], timeout, nodes.size() == 1);
+      Result<archive::OpenBase> base = open_checkpoint(nodes[node], timeout, allow_stale);
       if (base) return StreamSource{node, std::move(*base)};
-      busy |= base.error().message.ends_with(replica::kSendsAnotherBackup);
+      busy |= is_busy(base.error());
       errors.append(errors.empty() ? "" : "; ").append(base.error().message);
     }
     if (!busy || cli::now() > end) return fail("no backup was taken: {}", errors);
@@ -159,7 +184,7 @@ Result<StreamSource> open_source(std::vector<NodeLink>& nodes, cli::Millis timeo
 
 }  // namespace
 
-Status send_stream(const cli::ClientOptions& options) {
+Status send_stream(const cli::ClientOptions& options, bool allow_stale) {
   // A socket would take the number of a closed output.
   if (::fcntl(STDOUT_FILENO, F_GETFL) < 0) return output_failure();
   // With a larger pipe, its reader has work while we wait for the node.
@@ -169,7 +194,7 @@ Status send_stream(const cli::ClientOptions& options) {
   if (!nodes) return tl::unexpected(nodes.error());
   Result<std::vector<NodeLink>> holders = NodeLink::to_each(options);
   if (!holders) return tl::unexpected(holders.error());
-  const Result<StreamSource> source = open_source(*nodes, options.timeout);
+  const Result<StreamSource> source = open_source(*nodes, options.timeout, allow_stale);
   if (!source) return tl::unexpected(source.error());
   NodeLink& node = (*nodes)[source->node];
   const Status sent = StreamTransfer(node, (*holders)[source->node], source->base).run();
@@ -177,6 +202,7 @@ Status send_stream(const cli::ClientOptions& options) {
   if (!sent) return fail("the backup has failed, so discard its output: {}", sent.error().message);
   cli::report(
       fmt::format("verified the backup of {}: {} keys", node.address(), source->base.backup.keys));
+  if (source->base.backup.stale == true) cli::report(replica::kStaleBackup);
   return ok();
 }
 

@@ -6,7 +6,8 @@
 
 namespace kvorum::maintenance {
 
-// The stream only gets its end after the node has scrubbed the checkpoint.
-Status send_stream(const cli::ClientOptions& options);
+// The stream only gets its end after the node has scrubbed the checkpoint. It has every write that
+// was acknowledged before this call, unless no node can confirm that and `allow_stale` is set.
+Status send_stream(const cli::ClientOptions& options, bool allow_stale);
 
 }  // namespace kvorum::maintenance
