@@ -298,11 +298,13 @@ TEST_F(ReadPointsTest, AreOnlyLinearizableIfNoLeaseWasAllowed) {
   grant(read(100), 1, 1);
   ASSERT_TRUE(may_read(100));
   EXPECT_EQ(first_.read_point.linearizable_to, 0U);
+  retry_read();
   points_.wait_linearizable(first_);
   points_.finish_turn();
   EXPECT_THAT(asked_, ElementsAre(Pair(1, true), Pair(2, false)));
   grant(2, 1, 1);
   EXPECT_EQ(first_.read_point.linearizable_to, 100U);
+  retry_read();
   grant(read(200), 1, 1);
   EXPECT_EQ(first_.read_point.linearizable_to, 100U);
 }
