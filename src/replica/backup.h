@@ -5,7 +5,6 @@
 //     format 1 | cluster <id> | taken_ms <Unix time> | term, index: of the last entry
 //     revision <number> | keys <number> | file <CRC-32C> <bytes> <name>, one for each file
 //     stale yes|no, optional: whether it may lack writes that were acknowledged before it began
-//
 // Older versions copied the files directly to the folder and wrote no manifest.
 #pragma once
 
