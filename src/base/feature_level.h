@@ -126,6 +126,8 @@ class FeatureLevel {
 
   // EXEC notices that a watched key was created and removed again.
   constexpr bool has_exact_watch() const { return number_ >= 12; }
+  // Leaving out `requirepass` removes only a password that this option had set.
+  constexpr bool has_lasting_password() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;

@@ -128,11 +128,38 @@ class Passwords(unittest.TestCase):
 
     def test_a_single_node_starts_with_its_option(self):
         [node] = self.start("a")
-        for password in ("a", "", ""):
-            self.call(node, *SET, "b")
+        self.call(node, *SET, "b")
+        self.expect("b")
+        self.restart(node, "a")
+        self.expect("a")
+        self.assertNotIn("need no login", node.log())
+        self.restart(node, "")
+        self.expect("")
+        self.assertIn("need no login", node.log())
+
+    def test_leaving_out_an_outdated_option_keeps_the_newer_password(self):
+        for count in (1, 3):
+            nodes = self.start(*"a" * count)
+            self.call(nodes[0], *SET, "b")
+            for node in 2 * nodes:
+                self.restart(node, "")
+                self.expect("b")
+            self.call(nodes[0], *SET, "")
+            self.expect("")
+
+    def test_the_last_outdated_option_does_not_take_the_password_of_another_with_it(self):
+        first, *others = self.start("a", "a", "a")
+        self.restart(first, "b")
+        for node in (first, *others):
+            self.restart(node, "")
             self.expect("b")
-            self.restart(node, password)
-            self.expect(password)
+
+    def test_an_option_that_only_followed_the_password_does_not_take_it_with_it(self):
+        first, *_ = self.start("", "", "")
+        self.call(first, *SET, "b")
+        for password in ("b", ""):
+            self.restart(first, password)
+            self.expect("b")
 
     def test_rules_of_the_default_user_revoke_it(self):
         first, second = self.start("a", "a")
@@ -168,7 +195,7 @@ class Passwords(unittest.TestCase):
         self.call(first, "SET", "dns.example.org/A", "192.0.2.1")
         names.wait("example.org", "A", ["192.0.2.1"])
 
-    def test_a_restored_node_has_its_own_option(self):
+    def test_a_restored_node_has_its_own_option_or_the_password_of_the_backup(self):
         first, _ = self.start("a", "a")
         self.call(first, "RAFT", "BACKUP", "monday")
         for password in ("", "b"):
@@ -178,7 +205,7 @@ class Passwords(unittest.TestCase):
             restore = [harness.binary(), "restore", backup, "--data-dir", copy.folder / "data"]
             subprocess.run(restore, check=True, capture_output=True)
             self.settle(copy.start())
-            self.expect(password, [copy])
+            self.expect(password or "a", [copy])
 
     def test_the_passwords_of_all_members_stay_valid_when_the_level_rises(self):
         self.cluster = self.enterContext(Cluster(0, OPTIONS, proxied=False))

@@ -127,7 +127,9 @@ void SharedPassword::hear(const PasswordReport& report, const raft::Configuratio
   const bool alone = cluster.members.size() == 1;
   if (!alone) of_single_node_ = false;
   const auto known = starts_.find(report.node);
-  if (known == starts_.end() || known->second.run != report.run) note_start(report, alone, is_open);
+  if (known == starts_.end() || known->second.run != report.run) {
+    note_start(report, cluster.level, alone, is_open);
+  }
   if (!report.wanted) return;
   change(*report.wanted);
   set_at_ = now;
@@ -139,12 +141,15 @@ void SharedPassword::revoke() {
   of_single_node_ = false;
 }
 
-void SharedPassword::note_start(const PasswordReport& report, bool alone, bool is_open) {
+void SharedPassword::note_start(const PasswordReport& report, FeatureLevel level, bool alone,
+                                bool is_open) {
   const auto known = starts_.find(report.node);
   // Below the feature level, members could have different passwords. Their clients keep working.
   const bool adds = known != starts_.end() && known->second.run == 0 && changes_ == 1 &&
                     set_at_ == 0 && first_hash(report.option) == report.started;
-  if (start_sets_option(report, alone, is_open)) {
+  const bool keeps_password = level.has_lasting_password() && report.option.empty() &&
+                              !hashes_.empty() && !is_from_option_of(report.node, alone);
+  if (!keeps_password && start_sets_option(report, alone, is_open)) {
     change(report.option);
     of_single_node_ = alone;
   } else if (adds) {
@@ -165,6 +170,14 @@ bool SharedPassword::start_sets_option(const PasswordReport& report, bool alone,
   // These options may ask for more than the cluster does, but must not grant anything.
   if (is_new || first_hash(report.option) != report.started) return is_first && is_open;
   return known->second.run == 0 ? is_first : edit_sets_option(report, known->second);
+}
+
+// A single node's option sets the password at each start. A member's may only have followed a
+// CONFIG SET.
+bool SharedPassword::is_from_option_of(uint64_t node, bool alone) const {
+  const auto before = starts_.find(node);
+  return before != starts_.end() && std::ranges::count(hashes_, before->second.option) > 0 &&
+         ((alone && of_single_node_) || set_at_ == 0);
 }
 
 bool SharedPassword::edit_sets_option(const PasswordReport& report, const Start& before) const {

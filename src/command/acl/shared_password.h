@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/feature_level.h"
 #include "command/acl/user.h"
 #include "raft/types.h"
 #include "storage/store/store.h"
@@ -69,8 +70,9 @@ class SharedPassword {
   };
 
   bool start_sets_option(const PasswordReport& report, bool alone, bool is_open) const;
+  bool is_from_option_of(uint64_t node, bool alone) const;
   bool edit_sets_option(const PasswordReport& report, const Start& before) const;
-  void note_start(const PasswordReport& report, bool alone, bool is_open);
+  void note_start(const PasswordReport& report, FeatureLevel level, bool alone, bool is_open);
   void change(const PasswordHashes& hashes);
 
   PasswordHashes hashes_;

@@ -70,11 +70,17 @@ void DefaultPassword::follow(acl::SharedPassword stored, const raft::Configurati
   option_ = config->server.requirepass;
   report_.option = hashes_of_option(*config);
   const bool was_due = std::exchange(report_due_, shared_ && stored.awaits(report_, is_open));
+  const bool starts = report_due_ && !was_due;
+  const bool had_password = !(starts ? stored : password_).hashes().empty();
   password_ = std::move(stored);
   // An edited option applies from the start, also without a leader.
-  if (report_due_) return password_.hear(report_, cluster, is_open, 0);
+  if (report_due_) password_.hear(report_, cluster, is_open, 0);
+  if (warns_ && shared_ && is_open && had_password && password_.hashes().empty()) {
+    log_warning("the password of requirepass is removed, so clients need no login any more");
+  }
+  if (report_due_) return;
   const bool ignored = hashes().empty() ? !option_.empty() : differs_from_option();
-  if (was_due && ignored && std::exchange(warns_, false)) {
+  if (was_due && ignored && warns_ && !std::exchange(has_told_of_option_, true)) {
     log_warning(
         "this node's server.requirepass differs from the cluster's, which applies instead. Correct "
         "the option, or change the cluster's password with CONFIG SET requirepass");

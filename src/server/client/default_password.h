@@ -24,7 +24,8 @@ command::acl::PasswordHashes hashes_of_secret(const Config& config, const std::s
 
 class DefaultPassword {
  public:
-  // Create it before the node serves clients. `warns`: it logs if the option does not apply.
+  // Create it before the node serves clients. `warns`: it logs if the option does not apply, and
+  // when the password is removed.
   DefaultPassword(NodeServices& node, bool warns);
 
   // Whether the option or the feature level has changed since follow().
@@ -52,7 +53,8 @@ class DefaultPassword {
   void adopt_requested(const command::acl::SharedPassword& stored);
 
   NodeServices& node_;
-  bool warns_;
+  const bool warns_;
+  bool has_told_of_option_ = false;
   command::acl::PasswordReport report_;
   std::string option_;
   bool level_shares_ = false;
