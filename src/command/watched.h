@@ -1,5 +1,5 @@
-// The keys of Redis' WATCH: what is noted of them, and whether they have changed since. Every member
-// decides that alike when it executes the transaction, however long the client has taken.
+// The keys of Redis' WATCH: what is noted of them, and whether they have changed since. Every
+// member decides that alike when it executes the transaction, however long the client has taken.
 #pragma once
 
 #include <cstdint>

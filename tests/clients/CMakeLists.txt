@@ -80,6 +80,7 @@ kvorum_process_test(clients.users SCRIPT users_test.py LABELS clients IN_CI_WITH
 kvorum_process_test(clients.database_rules SCRIPT database_rules_test.py LABELS clients
   IN_CI_WITH address)
 kvorum_process_test(clients.watch SCRIPT watch_test.py LABELS clients IN_CI_WITH address thread)
+kvorum_process_test(clients.watched_keys SCRIPT watched_keys_test.py LOAD 2 LABELS clients)
 kvorum_process_test(clients.tracking SCRIPT tracking_test.py LABELS clients IN_CI_WITH thread)
 kvorum_process_test(clients.tracking_differential SCRIPT tracking_differential_test.py LOAD 2
   LABELS clients IN_CI_WITH address)

@@ -343,6 +343,13 @@ class Clients(ClusterCase):
         self.assertIsNone(client.call("EXEC"))
         self.assertEqual(client.call("GET", "w"), b"2")
 
+    def test_watch_through_a_follower_notices_a_key_that_has_come_and_gone(self):
+        client, other = self.client(self.followers[0]), self.client(self.followers[1])
+        client.call("WATCH", "lock")
+        other.pipeline([("SET", "lock", "1"), ("DEL", "lock")])
+        self.assertIsNone(client.pipeline([("MULTI",), ("SET", "unlocked", "1"), ("EXEC",)])[-1])
+        self.assertIsNone(other.call("GET", "unlocked"))
+
     def test_a_watch_refused_for_want_of_a_leader_aborts_its_transaction(self):
         client = self.client(self.leader, "LINEARIZABLE")
         client.call("SET", "guarded", "1")

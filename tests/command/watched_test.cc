@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "command_fixture.h"
 #include "state/database.h"
 #include "state/removals.h"
-#include "command_fixture.h"
 
 namespace kvorum::command::testing {
 namespace {
@@ -105,8 +105,8 @@ TEST_P(WatchedTest, SeesRemovalsOfItsOwnEntry) {
 
 TEST_P(WatchedTest, AKeyThatWasSwappedAwayAndBackHasChanged) {
   run_all({"SET here v", "1 SET there v"});
-  const std::vector<Watched> watched = {watch_now("here"), watch_now("there"),
-                                        watch_now("nowhere"), watch_now(qualify(2, "here"))};
+  const std::vector<Watched> watched = {watch_now("here"), watch_now("there"), watch_now("nowhere"),
+                                        watch_now(qualify(2, "here"))};
   run_all({"SWAPDB 0 1", "SWAPDB 0 1"});
   EXPECT_FALSE(passes(watched[0]));
   EXPECT_FALSE(passes(watched[1]));
