@@ -212,8 +212,13 @@ Startup configure(const CommandLine& line, const Flags& flags, Errors& errors, E
   return startup;
 }
 
-// Otherwise a node that starts with the printed file would silently be more open.
+// Otherwise a node that starts with the printed file would silently be more open, or leave an
+// outdated dump to a backup job.
 void warn_of_unprinted(const Config::Redis& redis, Errors& warnings) {
+  if (!redis.dir.empty()) {
+    warnings.emplace_back(
+        "`dir` and `save` are left out: give them as flags, or Redis' dump is no longer updated");
+  }
   if (redis.users.empty() && redis.renamed.empty()) return;
   warnings.emplace_back("`user` and `rename-command` are left out: put such rules into acl.file");
 }

@@ -48,6 +48,14 @@ Status read_logfile(RedisReading& reading, const Directive& directive) {
   return reading.parse(directive, path == "/dev/stdout" || path == "/dev/stderr" ? "" : path);
 }
 
+// As in Redis, each line adds save points, and an empty one removes all.
+Status read_save(RedisReading& reading, const Directive& directive) {
+  const std::string earlier = reading.config.tuning_texts["save"];
+  const Status read = reading.parse(directive, directive.text());
+  if (!read || earlier.empty() || directive.text().empty()) return read;
+  return reading.parse(directive, earlier + " " + directive.text());
+}
+
 // Access
 
 Status read_user(RedisReading& reading, const Directive& directive) {
@@ -79,6 +87,7 @@ constexpr std::pair<std::string_view, decltype(Option::read_directive)> kDirecti
     {"dir", read_dir},
     {"include", read_include},
     {"logfile", read_logfile},
+    {"save", read_save},
     {"user", read_user},
     {"rename-command", read_rename},
     {"loadmodule", refuse_module},

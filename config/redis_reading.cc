@@ -10,6 +10,7 @@
 #include "base/letter_case.h"
 #include "config/other_formats.h"
 #include "config/read_file.h"
+#include "config/redis_persistence.h"
 #include "config/text.h"
 
 namespace kvorum::config {
@@ -234,7 +235,12 @@ void RedisReading::finish(bool has_data_dir) {
       !config.redis.appendonly && last_values.contains("save") && last("save").empty();
   // CONFIG GET tells how writes are really stored. Only CONFIG SET makes it read back other values.
   config.tuning.erase("appendonly");
-  for (const char* name : {"appendfsync", "save"}) config.tuning_texts.erase(name);
+  config.tuning_texts.erase("appendfsync");
+  if (config.redis.dir.empty()) {
+    config.tuning_texts.erase("save");
+  } else {
+    config.tuning_texts.try_emplace("save", kDefaultSavePoints);
+  }
   warn_of_ignored();
 }
 
@@ -247,6 +253,10 @@ void RedisReading::warn_of_ignored() {
   if (config.redis.tls_replication && !config.tls.peers && wants_members(config)) {
     warnings.emplace_back(
         "tls-replication does not encrypt the traffic between members: set tls.peers");
+  }
+  // Only a node with Redis' folder writes Redis' files.
+  for (const char* name : {"save", "shutdown-on-sigint", "shutdown-on-sigterm"}) {
+    if (config.redis.dir.empty() && last_values.contains(name)) without_effect.insert(name);
   }
   if (without_effect.empty()) return;
   warnings.push_back(

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/letter_case.h"
 #include "config/option_rows.h"
+#include "config/redis_persistence.h"
 #include "config/redis_reading.h"
 #include "config/text.h"
 
@@ -24,8 +25,8 @@ Option& add_setting(Rows& rows, const std::string& name, Change change, Value va
   return rows.emplace_back(Option{"", name, "", change, std::move(value), ""});
 }
 
-// Persistence. Every write is synced whatever these say, and CONFIG GET tells so until a
-// program sets them.
+// Persistence. Every write is synced whatever `appendonly` and `appendfsync` say, and CONFIG GET
+// tells so until a program sets them.
 
 Value appendonly_value() {
   const auto get = [](const Config& config) -> int64_t {
@@ -43,9 +44,7 @@ MaybeError read_appendfsync(RedisReading& reading, const Option& option, std::st
 }
 
 MaybeError check_save_points(std::string_view text) {
-  const std::vector<std::string> words = split_words(text);
-  const auto is_count = [](const std::string& word) { return parse_integer(word) >= 0; };
-  if (words.size() % 2 == 0 && std::ranges::all_of(words, is_count)) return std::nullopt;
+  if (parse_save_points(text)) return std::nullopt;
   return ValueError{"pairs of seconds and changes, or \"\"", "Invalid save parameters"};
 }
 
@@ -63,8 +62,7 @@ void add_persistence(Rows& rows) {
   add_setting(rows, "appendfsync", kAtRunTime,
               remembered_choice("appendfsync", "always", "everysec, always, no"))
       .read_value = read_appendfsync;
-  add_setting(rows, "save", kAtRunTime, remembered_text("save", "", check_save_points)).has_effect =
-      false;
+  add_setting(rows, "save", kAtRunTime, remembered_text("save", "", check_save_points));
   add_setting(rows, "aof-load-truncated", kAtRunTime, strict_yes_no(FIELD(redis.loads_truncated)));
   add_setting(rows, "dbfilename", Change::kProtected, file_name_value(FIELD(redis.dump_file)));
   add_setting(rows, "appenddirname", kAtStart, file_name_value(FIELD(redis.aof_folder)));

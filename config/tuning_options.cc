@@ -315,9 +315,11 @@ void add_tuning(Rows& rows) {
     add_ignored(rows, name, nullptr, make(name, initial, allowed));
     rows.back().has_words = true;
   };
-  for (const char* name : {"shutdown-on-sigint", "shutdown-on-sigterm"})
+  for (const char* name : {"shutdown-on-sigint", "shutdown-on-sigterm"}) {
     add_words(name, remembered_flags, "default",
               "default, save, nosave, now, force, safe, failover");
+    rows.back().has_effect = true;  // see saves_at_signal()
+  }
   add_words("cluster-slot-stats-enabled", remembered_flags, "no", "no, yes, cpu, net, mem");
   add_words("latency-tracking-info-percentiles", remembered_text, "50 99 99.9", check_percentiles);
   add_words("oom-score-adj-values", remembered_text, "0 200 800", check_oom_scores);

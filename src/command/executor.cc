@@ -176,9 +176,9 @@ void ReplyBuffer::cut(const Mark& mark) {
   std::erase_if(scripts, [&mark](const auto& script) { return script.first >= mark.items; });
 }
 
-Executor::Removed Executor::committed() {
+Executor::Tally Executor::committed() {
   abandoned_.clear();
-  return std::exchange(removed_, {});
+  return std::exchange(tally_, {});
 }
 
 Executed Executor::execute(const raft::Entry& entry, storage::Transaction& transaction,
@@ -253,6 +253,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
     if (chain != 0 && has_blocked(out.reply(out.items() - 1))) broken_chains.insert(chain);
     if (keys.changed()) {
       ++revision;
+      tally_.changes += keys.changes();
       history_.end_revision(keys.last_change());
     }
     if (events != nullptr && replies != nullptr) out.reached.push_back({revision, keys.changed()});
@@ -271,8 +272,8 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   } else {
     transaction.set_applied(entry.id, entry.stamp, revision);
   }
-  removed_.expired += keys.expired();
-  removed_.evicted += keys.evicted();
+  tally_.expired += keys.expired();
+  tally_.evicted += keys.evicted();
   weight_ = keys.weight();
   if (transaction.failed()) return Executed::kFailed;
   return part ? Executed::kPart : Executed::kDone;
@@ -447,6 +448,9 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
     if (audit_ != nullptr) audit_->begin_command(spec.name == "users" ? "acl" : spec.name);
     space_.begin_command(spec, false);
     run_write_at_level(spec, keys, args, reply);
+    if (!keys.changed() && effects() != effects_before && !has_flag(spec, kFlagOnlyInLog)) {
+      ++tally_.changes;
+    }
     if (has_flag(spec, kFlagChangesShared)) {
       shared_changed_ = true;
       users_version_.reset();
@@ -473,7 +477,8 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
                                       const BatchTransaction& transaction, resp::ReplyWriter& reply,
                                       ReplyBuffer* replies) {
   const bool keyless = has_keyless_write(transaction);
-  if (!are_unchanged(keys, transaction.watches) || (keyless && !conditions_hold(keys, transaction))) {
+  if (!are_unchanged(keys, transaction.watches) ||
+      (keyless && !conditions_hold(keys, transaction))) {
     reply.null_array();
     return {};
   }

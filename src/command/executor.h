@@ -123,15 +123,16 @@ class Executor {
   // The weight of the last call's changes.
   uint64_t weight() const { return weight_; }
 
-  // The keys that a transaction has removed unasked.
-  struct Removed {
+  // What a transaction has done.
+  struct Tally {
+    uint64_t changes = 0;  // its events, and its writes without one, such as FUNCTION LOAD
     uint64_t expired = 0;
     uint64_t evicted = 0;
   };
   // Call one of these after every transaction.
-  Removed committed();
+  Tally committed();
   void rolled_back() {
-    removed_ = {};
+    tally_ = {};
     messages_.clear();
   }
   // After a rollback, if other entries may take the place of those that were executed.
@@ -178,7 +179,7 @@ class Executor {
   AuditRecorder* audit_ = nullptr;
   Lookahead lookahead_;
   RiderRunner rider_runner_;
-  Removed removed_;  // since the last commit
+  Tally tally_;  // since the last commit
   uint64_t weight_ = 0;
   // Items that exceeded a limit halfway and are not committed yet, with their errors. They are
   // refused when their entry is executed again.

@@ -30,11 +30,13 @@
 #include "node/process_signals.h"
 #include "node/raft_settings.h"
 #include "node/recovery/force_new_cluster.h"
+#include "node/start_check.h"
 #include "raft/configuration.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/configured_users.h"
 #include "server/client/renamed_commands.h"
 #include "server/commands/command_rows.h"
+#include "server/rdb/dump_saver.h"
 #include "server/rdb/rdb_exporter.h"
 #include "server/topology/topology_tracker.h"
 
@@ -80,9 +82,15 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   // This takes a while, once per process. Meanwhile folders and sockets can be opened.
   std::jthread warm_up(&storage::Store::warm_up);
   if (Status s = finish_takeover(config); !s) return tl::unexpected(s.error());
+  Result<std::optional<RedisFiles>> redis_files = examine_redis_files(config);
+  if (!redis_files) return tl::unexpected(redis_files.error());
   Result<DataFolder> folder = open_folder(config, go_on);
   if (!folder) return tl::unexpected(folder.error());
-  std::unique_ptr<Node> node(new Node(config, config_file, std::move(*folder)));
+  if (*redis_files && !(*redis_files)->loads()) {
+    if (Status s = (*redis_files)->take_over(std::nullopt); !s) return tl::unexpected(s.error());
+  }
+  std::unique_ptr<Node> node(
+      new Node(config, config_file, std::move(*folder), std::move(*redis_files)));
   const BeforeHalt stop_listening([&node] {
     if (node) node->listeners_.clear();
   });
@@ -133,13 +141,15 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   return node;
 }
 
-Node::Node(Config config, std::string config_file, DataFolder folder)
+Node::Node(Config config, std::string config_file, DataFolder folder,
+           std::optional<RedisFiles> redis_files)
     : config_(config),
       settings_(std::move(config), std::move(config_file)),
-      folder_(std::move(folder)) {
+      folder_(std::move(folder)),
+      redis_files_(std::move(redis_files)) {
   if (!config_.embedded) net::ignore_sigpipe();
   identity_ = {folder_.node(), folder_.cluster(), random_hex(40), clock_.wall_ms(), random_u64()};
-  add_all_rows(table_);
+  add_all_rows(table_, redis_files_ ? Saves::kRedisFiles : Saves::kCheckpoint);
   table_.add(cluster_commands(config_.server.mode));
   history_table_.add(history_commands());
   if (config_.sentinel.port != 0) sentinel_ = std::make_unique<SentinelPort>(config_, table_);
@@ -335,6 +345,10 @@ void Node::make_loops() {
   services_->registry_prefixes = registry_prefixes_of(config_);
   services_->archive_feed = archive_feed_.get();
   services_->backup_writer = backup_writer_.get();
+  if (redis_files_) {
+    dump_saver_ = std::make_unique<DumpSaver>(*redis_files_, *store_, settings_, state_, clock_);
+    services_->dump_saver = dump_saver_.get();
+  }
   const TopologyTracker::Published announce = [this](const Topology& before, const Topology& now) {
     sentinel_->announce(before, now, loops_);
   };
@@ -414,6 +428,7 @@ Status Node::run(bool handle_signals) {
     peers_->post_look();
     time_lag_.look();
     if (audit_) audit_->look();
+    if (dump_saver_) dump_saver_->look();
     certificates_.look(static_cast<int64_t>(clock_.wall_ms() / 1000));
   });
   look_timer_->every(kLookPeriod);
@@ -427,8 +442,8 @@ Status Node::run(bool handle_signals) {
   shut_down();
   if (handle_signals && begins_again()) exit_on_stop_signals();
   // A node that was told to stop does not begin again, however late it was told.
-  if (take_stop_signal() || handing_over_until_ns_.load() != 0) again_.store(Again::kNo);
-  return prepared_;
+  if (take_stop_signal() != 0 || handing_over_until_ns_.load() != 0) again_.store(Again::kNo);
+  return outcome_;
 }
 
 // A leader hands over leadership first, so that clients notice no pause. Then the commands in
@@ -473,7 +488,7 @@ void Node::tick() {
   if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
   certificates_.reload_if_requested();
   if (!gave_up_store_) scrubber_->look();  // its files are gone, which is no damage
-  if (take_stop_signal()) stop();
+  if (const int signal = take_stop_signal()) stop_for_signal(signal);
   hand_over();
   if (on_tick_) on_tick_();
 }
@@ -550,6 +565,7 @@ void Node::shut_down() {
   scrubber_->stop();
   scrub_thread_.stop();
   rdb_exporter_.reset();
+  if (dump_saver_) dump_saver_->stop();
   archive_thread_.stop();
   archive_feed_->close();
   long_reads_->stop();
@@ -560,13 +576,14 @@ void Node::shut_down() {
   write_host_.stop();
   if (noting_level_.valid()) noting_level_.wait();
   save_feature_level();
-  if (shutdown_mode_.load() == ShutdownMode::kCheckpoint && !begins_again()) {
+  if (shutdown_mode_.load() != ShutdownMode::kNoCheckpoint && !begins_again()) {
     snapshotter_->post_checkpoint([](Status taken) {
       if (!taken) log_error("last checkpoint: {}", taken.error().message);
     });
   }
   snapshotter_thread_.stop();
   backup_thread_.stop();
+  write_last_redis_files();
   audit_.reset();
   note_restart();
   end_old_promises();

@@ -44,6 +44,7 @@
 #include "server/client/long_reads.h"
 #include "server/client/loop_group.h"
 #include "server/node_services.h"
+#include "server/rdb/redis_files.h"
 #include "storage/store/store.h"
 
 namespace kvorum::checks {
@@ -95,7 +96,8 @@ class Node {
  private:
   enum class Again : uint8_t { kNo, kDiverged, kRebuilt, kRecovered, kUnaided, kTakeover };
 
-  Node(Config config, std::string config_file, DataFolder folder);
+  Node(Config config, std::string config_file, DataFolder folder,
+       std::optional<RedisFiles> redis_files);
 
   Status open_listeners();
   Status open_peers();
@@ -140,11 +142,14 @@ class Node {
   void look_for_recovery();
   void note_restart();
   Status note_rebuild();
+  void stop_for_signal(int signal);
+  void write_last_redis_files();
   void shut_down();
 
   const Config config_;  // as it was at the start
   RuntimeSettings settings_;
   DataFolder folder_;
+  std::optional<RedisFiles> redis_files_;  // once the node is ready, only dump_saver_ uses them
   bool opens_storage_ = false;
   bool damaged_ = false;                 // at the start, so that the store has to be rebuilt
   bool may_go_unaided_ = false;          // with its damaged store, if nobody rebuilds it
@@ -191,6 +196,7 @@ class Node {
   std::unique_ptr<replica::Scrubber> scrubber_;
   std::unique_ptr<LongReads> long_reads_;
   std::unique_ptr<RdbExporter> rdb_exporter_;
+  std::unique_ptr<DumpSaver> dump_saver_;  // null without redis_files_
   std::unique_ptr<NodeServices> services_;
   std::unique_ptr<AuditLog> audit_;  // null without audit.file
   std::unique_ptr<TopologyTracker> topology_;
@@ -214,7 +220,8 @@ class Node {
   bool preparation_holds_clients_ = false;
   Preparation::Work preparing_work_;
   std::unique_ptr<Preparation> preparation_;
-  Status prepared_;
+  Status outcome_;  // of run()
+  bool stops_for_signal_ = false;
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_from_;
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

@@ -8,6 +8,7 @@
 #include "node/node.h"
 #include "node/process.h"
 #include "node/ready_line.h"
+#include "server/rdb/dump_saver.h"
 #include "server/topology/topology_tracker.h"
 #include "state/key_store.h"
 
@@ -80,6 +81,7 @@ void Node::become_ready() {
   replay_reader_.reset();
   state_.loading.end();
   if (state_.loading.prepares() && !finish_preparation()) return;
+  if (dump_saver_) dump_saver_->start();
   ready_timer_->cancel();
   warn_of_hidden_databases(*store_, config_);
   tell_of_history(*store_, config_);
@@ -92,7 +94,11 @@ void Node::become_ready() {
 
 void Node::prepare_with(Preparation::Work work, bool holds_clients) {
   preparation_holds_clients_ = holds_clients;
-  preparing_work_ = std::move(work);
+  preparing_work_ = [this, own = std::move(work)](Preparation& preparation) {
+    const Status done = own(preparation);
+    const bool has_loaded = done && redis_files_ && redis_files_->loads();
+    return has_loaded ? redis_files_->take_over(state_.revision.load()) : done;
+  };
   state_.loading.begin_preparation(clock_.monotonic(), clock_.wall_ms());
 }
 
@@ -111,9 +117,9 @@ bool Node::finish_preparation() {
     tell_progress();
     return false;
   }
-  prepared_ = *outcome;
-  prepared_ ? state_.loading.end_preparation() : stop();
-  return prepared_.has_value();
+  outcome_ = *outcome;
+  outcome_ ? state_.loading.end_preparation() : stop();
+  return outcome_.has_value();
 }
 
 // A short start goes unnoticed, because clients simply wait. In a long one they get an error.

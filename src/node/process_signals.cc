@@ -103,11 +103,11 @@ void note_stop_signals() {
   handle_stop_signals([](int number) { stop_signal.store(number); });
 }
 
-bool take_stop_signal() {
+int take_stop_signal() {
   const int number = stop_signal.exchange(0);
-  if (number == 0) return false;
+  if (number == 0) return 0;
   log_info("received {}, shutting down", number == SIGINT ? "SIGINT" : "SIGTERM");
-  return true;
+  return number;
 }
 
 }  // namespace kvorum::server

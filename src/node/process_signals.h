@@ -38,7 +38,7 @@ uint64_t reload_requests();
 void exit_on_stop_signals();
 // From now on they are only noted.
 void note_stop_signals();
-// Whether one was noted since the last call. Logs it.
-bool take_stop_signal();
+// The one that was noted since the last call, or 0. Logs it.
+int take_stop_signal();
 
 }  // namespace kvorum::server

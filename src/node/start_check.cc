@@ -156,6 +156,18 @@ Status check_ports_differ(const Config& config) {
 
 }  // namespace
 
+Result<std::optional<RedisFiles>> examine_redis_files(const Config& config) {
+  using Start = RedisFiles::Start;
+  const std::string& folder = config.node.data_dir;
+  std::error_code error;
+  const bool is_new = !std::filesystem::exists(folder + "/identity", error) ||
+                      std::filesystem::exists(loading_path(folder), error);
+  if (error) return std::nullopt;  // opening the folder reports that
+  if (!is_new) return RedisFiles::examine(config, Start::kRestarts);
+  const bool joins = !config.raft.join.empty() || config.raft.replica;
+  return RedisFiles::examine(config, joins ? Start::kJoins : Start::kLoads);
+}
+
 StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   StartProblems problems;
   const auto note = [&problems](const auto& result) {
@@ -175,6 +187,7 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   } else {
     note(folder);
   }
+  note(examine_redis_files(config));
   note(Certificates().configure(config));
   command::CommandTable table;
   add_all_rows(table);

@@ -2,10 +2,12 @@
 // a start needs. It changes nothing, and may run beside the node, so ports may be in use.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "config/config.h"
+#include "server/rdb/redis_files.h"
 
 namespace kvorum::server {
 
@@ -14,6 +16,9 @@ struct StartProblems {
   std::vector<std::string> errors;
   std::vector<std::string> warnings;  // about a data folder that the start may not use
 };
+
+// Also a part of every start.
+Result<std::optional<RedisFiles>> examine_redis_files(const Config& config);
 
 StartProblems check_start(const Config& config, bool has_data_dir_flag);
 

@@ -482,9 +482,10 @@ void Applier::publish(const Published& after) {
   state_.revision.store(after.revision, std::memory_order_release);
   state_.key_count.store(after.key_count, std::memory_order_relaxed);
   state_.expiring_count.store(after.expiring_count, std::memory_order_relaxed);
-  const command::Executor::Removed removed = executor_.committed();
-  state_.expired_keys.fetch_add(removed.expired, std::memory_order_relaxed);
-  state_.evicted_keys.fetch_add(removed.evicted, std::memory_order_relaxed);
+  const command::Executor::Tally tally = executor_.committed();
+  state_.changes.fetch_add(tally.changes, std::memory_order_relaxed);
+  state_.expired_keys.fetch_add(tally.expired, std::memory_order_relaxed);
+  state_.evicted_keys.fetch_add(tally.evicted, std::memory_order_relaxed);
   const command::Caches& caches = after.caches;
   state_.has_cache.store(caches.rules.has_cache(), std::memory_order_relaxed);
   state_.caches_need_upkeep.store(caches.needs_upkeep(), std::memory_order_relaxed);

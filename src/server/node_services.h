@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +41,7 @@ class Snapshotter;
 
 namespace kvorum::server {
 
+class DumpSaver;
 class LongReads;
 class LoopGroup;
 class PeerServices;
@@ -55,7 +57,12 @@ struct NodeIdentity {
   uint64_t run = 0;  // random, new at every start
 };
 
-enum class ShutdownMode : uint8_t { kCheckpoint, kNoCheckpoint };
+enum class ShutdownMode : uint8_t { kCheckpoint, kNoCheckpoint, kSave };
+// Whether a node in place of Redis writes the dump then. nullopt: it does if it has save points.
+inline std::optional<bool> saves_dump(ShutdownMode mode) {
+  if (mode == ShutdownMode::kCheckpoint) return std::nullopt;
+  return mode == ShutdownMode::kSave;
+}
 
 struct NodeServices {
   const Clock& clock;
@@ -82,6 +89,7 @@ struct NodeServices {
   // Set before the loops start.
   std::vector<std::string> registry_prefixes{};  // of the keys that are never evicted
   RdbExporter* rdb_exporter = nullptr;
+  DumpSaver* dump_saver = nullptr;  // null unless the node keeps Redis' files
   replica::ArchiveFeed* archive_feed = nullptr;
   replica::BackupWriter* backup_writer = nullptr;
   // Any thread; never waits for the disk. Empty without an audit log.

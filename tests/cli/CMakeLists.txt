@@ -9,6 +9,8 @@ kvorum_process_test(cli.rollback SCRIPT rollback_test.py LABELS cli)
 kvorum_process_test(cli.start SCRIPT start_test.py LABELS cli long)
 kvorum_process_test(cli.credentials SCRIPT credentials_test.py SECONDS 12 LABELS cli long)
 kvorum_process_test(cli.redis_start SCRIPT redis_start_test.py SECONDS 20 LABELS cli long)
+kvorum_process_test(cli.redis_files SCRIPT redis_files_test.py SECONDS 20 LABELS cli
+  IN_CI_WITH thread)
 kvorum_process_test(cli.redis_habits SCRIPT redis_habits_test.py LABELS cli)
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(cli.container SCRIPT container_test.py LABELS cli)

@@ -52,7 +52,7 @@ class Case(unittest.TestCase):
 
 
 class Loading(Case):
-    def test_the_files_are_loaded_once_and_stay_unchanged(self):
+    def test_the_files_are_loaded_once_and_lead_back_to_redis(self):
         for options in (
             ["--save", 60, 1, "--dbfilename", "a.db"],
             ["--appendonly", "yes"],
@@ -61,17 +61,15 @@ class Loading(Case):
             with Server(*options, "--rename-command", "FLUSHALL", "") as server:
                 replies(server.start(), WRITES[:1] + [("SAVE",)] + WRITES[1:])
                 expected = replies(server, READS)
-                files = server.end_redis().files_of_redis()
-                self.assertEqual(replies(server.start(), READS), expected)
-                server.call("FLUSHDB")
-                self.assertEqual(server.restart().call("DBSIZE"), 0)
+                self.assertEqual(replies(server.end_redis().start(), READS), expected)
+                server.call("DEL", "string")
+                expected = replies(server, READS)
+                self.assertEqual(replies(server.restart(), READS), expected)
                 self.assertEqual(server.stop(), 0)
-                self.assertEqual(server.files_of_redis(), files)
-                self.assertNotIn("has changed", server.whole_log())
                 server.kind = "redis"
-                server.start().call("SET", "a", 1)
-                server.end_redis().start()
-                harness.wait_until(lambda: "has changed" in server.whole_log(), "it says so")
+                self.assertEqual(replies(server.start(), READS), expected)
+                server.call("SET", "a", 1)
+                self.assert_refuses(server.end_redis().command(), "neither loaded nor written")
 
     def test_a_truncated_file_loads_as_in_redis(self):
         commands = [("INCR", "a"), ("MULTI",), ("INCR", "a"), ("INCR", "b"), ("EXEC",)]
@@ -107,6 +105,8 @@ class Loading(Case):
                 log = self.assert_refuses(server.command() + options, message)
                 self.assertNotIn("private", log)
             shutil.rmtree(part.parent)
+            self.assert_refuses(server.command(), "start once with --appendonly no")
+            (server.dir / "dump.rdb").unlink()
             self.assertEqual(server.start().call("DBSIZE"), 0)
 
     def test_clients_and_joining_nodes_wait_for_the_load(self):

@@ -31,7 +31,3 @@ class Server(harness.Server):
         assert self.stop() == 0
         self.kind = "kvorum"
         return self
-
-    def files_of_redis(self):
-        paths = [*self.dir.glob("*"), *self.dir.glob("appendonlydir/*")]
-        return {path: path.read_bytes() for path in paths if path.is_file()}

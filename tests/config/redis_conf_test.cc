@@ -198,9 +198,19 @@ TEST_F(RedisOptions, MeanTheSameToConfigSet) {
 }
 
 TEST_F(RedisOptions, DoNotMakeAStartClaimLessDurability) {
-  const std::string_view names[] = {"append[of]*[yc]", "save"};
+  const std::string_view names[] = {"append[of]*[yc]"};
   const Config config = config_of({conf("appendonly no\nappendfsync no\nsave 1 1")});
   EXPECT_EQ(RuntimeSettings(config).get(names), RuntimeSettings(Config()).get(names));
+}
+
+TEST_F(RedisOptions, CollectSavePointsAsRedisDoes) {
+  const auto points_of = [this](const std::string& lines) {
+    return config_of({conf(lines)}).tuning_texts.at("save");
+  };
+  EXPECT_EQ(points_of("hz 10"), "3600 1 300 100 60 10000");
+  EXPECT_EQ(points_of("save 900 1\nsave 60 5 30 7"), "900 1 60 5 30 7");
+  EXPECT_EQ(points_of("save 900 1\nsave \"\""), "");
+  EXPECT_EQ(points_of("save 900 1\nsave \"\"\nsave 60 5"), "60 5");
 }
 
 TEST_F(RedisOptions, ThatOnceHadAnyValueOnlyWarn) {

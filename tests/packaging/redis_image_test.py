@@ -282,6 +282,8 @@ class Containers(unittest.TestCase):
             with self.running(box, user=1001) as client:
                 self.assertEqual(client.call("GET", "from"), b"aof")
                 self.assertEqual(client.call("INCR", "starts"), start)
+                self.assertFalse((volume / "appendonlydir").exists())
+            self.assertTrue((volume / "appendonlydir/appendonly.aof.manifest").exists())
             self.assertEqual(list(box.writable["/data"].iterdir()), [])
 
     def test_it_uses_a_new_volume_above_bitnamis_folder(self):
@@ -304,6 +306,8 @@ class Containers(unittest.TestCase):
         with self.running(box, user=1001) as client:
             client.call("DEL", "from")
         (volume / "data/loading").touch()
+        shutil.rmtree(volume / "appendonlydir")
+        (volume / "appendonlydir.before-kvorum").rename(volume / "appendonlydir")
         with self.running(box, user=1001) as client:
             self.assertEqual(client.call("GET", "from"), b"aof")
 
@@ -321,9 +325,9 @@ class Containers(unittest.TestCase):
         self.assertIn(f"not the data in {BITNAMI}", output)
         box = self.container(files={"/var/lib/kvorum/identity": self.file("")})
         self.assertIn("/var/lib/kvorum has a node", self.refusal(box))
-        for file, appendonly in ("dump.rdb", "yes"), ("appendonlydir", "no"):
+        for file, appendonly, status in ("dump.rdb", "yes", 1), ("appendonlydir", "no", 0):
             box = self.container({"/data": self.volume(999, file)})
-            output = self.output(box, f"--appendonly {appendonly} --check-config", 0)
+            output = self.output(box, f"--appendonly {appendonly} --check-config", status)
             self.assertIn("is not loaded", output)
 
 

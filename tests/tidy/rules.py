@@ -67,6 +67,7 @@ MODULES = {
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
         *["src/frontend/dns/zone_file.h", "src/frontend/dns/zone_review.h", "config/config.h"],
+        "config/redis_persistence.h",
     ],
     "src/cli/agent": [
         *[*CLIENT, "config/config.h", "src/checks", "src/cli", "src/frontend/consul"],

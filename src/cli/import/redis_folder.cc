@@ -1,11 +1,11 @@
 #include "cli/import/redis_folder.h"
 
-#include <filesystem>
 #include <utility>
 
 #include "base/logger.h"
 #include "cli/import/file/source.h"
 #include "cli/import/memory.h"
+#include "config/redis_persistence.h"
 
 namespace kvorum::import {
 
@@ -13,13 +13,6 @@ namespace {
 
 // The node is unavailable only while its disk is slow.
 constexpr std::chrono::minutes kOwnNodePatience{10};
-
-// Also if that is unknown, or a link is broken: the load must fail then.
-bool may_exist(const std::filesystem::path& path) {
-  std::error_code error;
-  return path.has_filename() && std::filesystem::symlink_status(path, error).type() !=
-                                    std::filesystem::file_type::not_found;
-}
 
 Result<std::unique_ptr<Source>> open_as_redis_does(const std::string& path,
                                                    const Config::Redis& options,
@@ -66,19 +59,9 @@ Status load_into(Target& target, const std::string& path, const Config::Redis& o
 
 }  // namespace
 
-std::string file_that_redis_loads(const Config::Redis& options) {
-  const std::filesystem::path dir = options.dir;
-  const std::filesystem::path manifest =
-      dir / options.aof_folder / (options.aof_file + ".manifest");
-  if (options.appendonly && may_exist(manifest)) return manifest;
-  const std::filesystem::path file =
-      dir / (options.appendonly ? options.aof_file : options.dump_file);
-  return may_exist(file) ? file.string() : std::string();
-}
-
 Status load_redis_folder(const Config::Redis& options, client::Remote node,
                          std::function<bool(uint64_t percent)> report) {
-  const std::string path = file_that_redis_loads(options);
+  const std::string path = config::file_that_redis_loads(options);
   if (path.empty()) {
     // An interrupted load may have left a part of a file that is gone.
     auto reply = node.call({"FLUSHALL"}).and_then([&](const resp::Value&) {

@@ -10,9 +10,6 @@
 
 namespace kvorum::import {
 
-// The dump, the manifest or the single append-only file. Empty if there is none.
-std::string file_that_redis_loads(const Config::Redis& options);
-
 // Replaces all keys and functions of `node`. Fails unless everything was loaded. `report` returns
 // whether to go on.
 Status load_redis_folder(const Config::Redis& options, client::Remote node,

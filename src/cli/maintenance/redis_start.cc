@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "cli/import/redis_folder.h"
 #include "cli/maintenance/redis_users.h"
+#include "config/redis_persistence.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {
@@ -17,7 +18,7 @@ client::Remote own_node(server::Preparation& preparation) {
 
 // Clients may only write once `loading` is gone for good, because the next load would delete that.
 Status load_once(const Config& config, bool has_writes, server::Preparation& preparation) {
-  if (has_writes || !import::file_that_redis_loads(config.redis).empty()) {
+  if (has_writes || !config::file_that_redis_loads(config.redis).empty()) {
     const auto report = [&preparation](uint64_t percent) { return preparation.report(percent); };
     if (Status s = import::load_redis_folder(config.redis, own_node(preparation), report); !s)
       return s;
@@ -29,25 +30,12 @@ Status load_once(const Config& config, bool has_writes, server::Preparation& pre
   return storage::sync_path(config.node.data_dir);
 }
 
-// Redis writes to the parts of an append-only file without touching its manifest.
-bool is_newer_than_node(const std::filesystem::path& file, const Config& config) {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  const auto began = fs::last_write_time(config.node.data_dir + "/identity", error);
-  if (file.extension() != ".manifest") return fs::last_write_time(file, error) > began;
-  for (fs::directory_iterator at(file.parent_path(), error), end; !error && at != end;
-       at.increment(error)) {
-    if (at->last_write_time(error) > began) return true;
-  }
-  return false;
-}
-
 void tell_of_files_here(const Config& config) {
   Config::Redis options = config.redis;
   options.dir = ".";
   for (const bool appendonly : {true, false}) {
     options.appendonly = appendonly;
-    const std::string file = import::file_that_redis_loads(options);
+    const std::string file = config::file_that_redis_loads(options);
     if (file.empty()) continue;
     return log_warning(
         "{0} is not loaded without --dir. Run 'kvorum import {0}', or stop the node, move {1} "
@@ -56,27 +44,13 @@ void tell_of_files_here(const Config& config) {
   }
 }
 
-void tell_of_unloaded_files(const Config& config, bool loads) {
-  const std::string file = import::file_that_redis_loads(config.redis);
-  if (!file.empty()) {
-    if (loads) return;
-    if (is_newer_than_node(file, config)) {
-      return log_error(
-          "{0} has changed since this node was created, and is not loaded again. If Redis has the "
-          "current data, stop the node and move {1} away",
-          file, config.node.data_dir);
-    }
-    return log_warning(
-        "{} is neither loaded nor updated: only a new node without --join loads it. The data are "
-        "in {}; save them with 'kvorum backup', or move that folder away to load the file instead",
-        file, config.node.data_dir);
-  }
+void tell_of_unloaded_aof(const Config& config) {
   Config::Redis other = config.redis;
-  other.appendonly = !other.appendonly;
-  const std::string ignored = import::file_that_redis_loads(other);
-  if (ignored.empty() || !loads) return;
-  log_warning("as in Redis, {0} is not loaded with `appendonly {1}`. To copy it: kvorum import {0}",
-              ignored, config.redis.appendonly ? "yes" : "no");
+  other.appendonly = true;
+  const std::string ignored = config::file_that_redis_loads(other);
+  if (ignored.empty() || !config::file_that_redis_loads(config.redis).empty()) return;
+  log_warning("as in Redis, {0} is not loaded with `appendonly no`. To copy it: kvorum import {0}",
+              ignored);
 }
 
 }  // namespace
@@ -92,7 +66,7 @@ Status prepare_like_redis(server::Node& node, bool has_yaml) {
   const bool loads = std::filesystem::exists(server::loading_path(config.node.data_dir), error);
   if (error) return fail("can't read {}: {}", config.node.data_dir, error.message());
   if (!config.redis.dir.empty()) {
-    tell_of_unloaded_files(config, loads);
+    if (loads) tell_of_unloaded_aof(config);
   } else if (config.node.data_dir == Config().node.data_dir && state.applied_index.load() == 0) {
     tell_of_files_here(config);
   }

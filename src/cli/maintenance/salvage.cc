@@ -16,7 +16,7 @@
 #include "node/recovery/salvage_replay.h"
 #include "rdb/crc64.h"
 #include "server/commands/command_rows.h"
-#include "server/rdb/rdb_exporter.h"
+#include "server/rdb/rdb_conversion.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::maintenance {

@@ -13,7 +13,7 @@
 
 namespace kvorum::server {
 
-void add_all_rows(command::CommandTable& table) {
+void add_all_rows(command::CommandTable& table, Saves saves) {
   command::add_families(table);
   script::add_script_commands(table);
   table.add(connection_commands());
@@ -37,6 +37,7 @@ void add_all_rows(command::CommandTable& table) {
   table.add(pubsub_commands());
   table.add(unblock_commands());
   table.add(server_commands());
+  table.add(save_commands(saves));
   table.add(raft_commands());
 }
 

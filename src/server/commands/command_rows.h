@@ -30,8 +30,12 @@ std::span<const command::CommandSpec> unblock_commands();
 std::span<const command::CommandSpec> server_commands();
 std::span<const command::CommandSpec> raft_commands();
 
+// What SAVE and its relatives write.
+enum class Saves : uint8_t { kCheckpoint, kRedisFiles };
+std::span<const command::CommandSpec> save_commands(Saves saves);
+
 // All except those that depend on server.mode.
-void add_all_rows(command::CommandTable& table);
+void add_all_rows(command::CommandTable& table, Saves saves = Saves::kCheckpoint);
 std::span<const command::CommandSpec> cluster_commands(ServerMode mode);
 
 // The reply to HELP, from the subcommands among `rows`.

@@ -10,6 +10,7 @@
 #include "base/overflow.h"
 #include "server/peer_services.h"
 #include "server/process_memory.h"
+#include "server/rdb/dump_saver.h"
 #include "server/session/authentication.h"
 #include "server/topology/replication.h"
 
@@ -124,11 +125,43 @@ void memory_section(Report& report) {
   report.field("store_cache_dirty_bytes", store.cache_bytes_dirty);
 }
 
+// Without Redis' files, its fields describe checkpoints.
+void report_checkpoints(Report& report, const storage::StoreStats& store) {
+  const replica::NodeState& state = report.node.state;
+  const uint64_t applied = state.applied_index.load();
+  const uint64_t checkpoint = state.checkpoint_index.load();
+  report.field("rdb_changes_since_last_save", applied > checkpoint ? applied - checkpoint : 0);
+  report.field("rdb_bgsave_in_progress", state.checkpoint_running.load() ? 1 : 0);
+  report.field("rdb_last_save_time", state.checkpoint_unix_s.load());
+  report.field("rdb_last_bgsave_status", state.checkpoint_refused.load() ? "err" : "ok");
+  report.field("rdb_last_bgsave_time_sec", store.checkpoint_last_ms / 1000);
+  report.field("aof_rewrite_in_progress", 0);
+}
+
+// What is in progress is read first, so the other fields are at least as new.
+void report_redis_files(Report& report, const DumpSaver& saver) {
+  const bool is_saving = saver.is_saving();
+  const bool is_rewriting = saver.is_rewriting();
+  const DumpSaver::Report& dump = saver.dump_report();
+  const DumpSaver::Report& aof = saver.aof_report();
+  const bool has_failed = dump.failed.load() || report.node.state.checkpoint_refused.load();
+  report.field("rdb_changes_since_last_save", saver.changes_since_dump());
+  report.field("rdb_bgsave_in_progress", is_saving ? 1 : 0);
+  report.field("rdb_last_save_time", dump.saved_unix_s.load());
+  report.field("rdb_last_bgsave_status", has_failed ? "err" : "ok");
+  report.field("rdb_last_bgsave_time_sec", dump.last_duration_s.load());
+  report.field("rdb_saves", dump.saves.load());
+  report.field("aof_rewrite_in_progress", is_rewriting ? 1 : 0);
+  report.field("aof_rewrite_scheduled", 0);
+  report.field("aof_last_rewrite_time_sec", aof.last_duration_s.load());
+  report.field("aof_last_bgrewrite_status", aof.failed.load() ? "err" : "ok");
+  report.field("aof_rewrites", aof.saves.load());
+}
+
 void persistence_section(Report& report) {
   const replica::NodeState& state = report.node.state;
   storage::StoreStats store = report.node.store.stats();
   uint64_t applied = state.applied_index.load();
-  uint64_t checkpoint = state.checkpoint_index.load();
   const bool loading = state.loading.active() || state.loading.prepares();
   report.field("loading", loading || state.joining() ? 1 : 0);
   if (loading) {
@@ -138,13 +171,12 @@ void persistence_section(Report& report) {
     report.field("loading_eta_seconds", progress.left.count());
   }
   report.field("async_loading", 0);
-  report.field("rdb_changes_since_last_save", applied > checkpoint ? applied - checkpoint : 0);
-  report.field("rdb_bgsave_in_progress", state.checkpoint_running.load() ? 1 : 0);
-  report.field("rdb_last_save_time", state.checkpoint_unix_s.load());
-  report.field("rdb_last_bgsave_status", state.checkpoint_refused.load() ? "err" : "ok");
-  report.field("rdb_last_bgsave_time_sec", store.checkpoint_last_ms / 1000);
+  if (report.node.dump_saver != nullptr) {
+    report_redis_files(report, *report.node.dump_saver);
+  } else {
+    report_checkpoints(report, store);
+  }
   report.field("aof_enabled", 1);
-  report.field("aof_rewrite_in_progress", 0);
   report.field("aof_last_write_status", state.lacks_space() ? "err" : "ok");
   report.field("aof_current_size", state.wal_bytes.load());
   report.field("wal_segments", state.wal_segments.load());

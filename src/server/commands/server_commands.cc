@@ -1,4 +1,4 @@
-// INFO, TIME, ROLE, WAIT, WAITAOF, MODULE, LASTSAVE, SAVE, BGSAVE, SHUTDOWN, DEBUG, LOLWUT.
+// INFO, TIME, ROLE, WAIT, WAITAOF, MODULE, DEBUG, LOLWUT.
 
 #include <chrono>
 #include <optional>
@@ -9,7 +9,6 @@
 #include "base/letter_case.h"
 #include "command/parse.h"
 #include "net/connection.h"
-#include "replica/snapshotter.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
@@ -145,68 +144,6 @@ void module_help(ClientContext& client, Args) {
   client.reply().simple_lines(kLines);
 }
 
-void lastsave(ClientContext& client, Args) {
-  client.reply().integer(static_cast<int64_t>(client.node().state.checkpoint_unix_s.load()));
-}
-
-void save(ClientContext& client, Args) {
-  Responder responder = client.reply_after_disk();
-  client.node().snapshotter.post_checkpoint([responder](Status taken) {
-    responder.reply([&](resp::ReplyWriter& reply) {
-      if (taken) return reply.ok();
-      reply.error("ERR " + taken.error().message);
-    });
-  });
-}
-
-void bgsave(ClientContext& client, Args args) {
-  if (args.size() == 2 && same_word(args[1], "cancel")) {
-    return client.reply().error(
-        client.node().state.checkpoint_running.load()
-            ? "ERR a checkpoint cannot be cancelled: wait until INFO shows rdb_bgsave_in_progress:0"
-            : "ERR Background saving is currently not in progress or scheduled");
-  }
-  if (args.size() > 2 || (args.size() == 2 && !same_word(args[1], "schedule"))) {
-    return client.reply().error("ERR syntax error");
-  }
-  client.node().snapshotter.post_checkpoint({});
-  client.reply().simple("Background saving started");
-}
-
-// A checkpoint is also what lets the log become shorter.
-void bgrewriteaof(ClientContext& client, Args) {
-  client.node().snapshotter.post_checkpoint({});
-  client.reply().simple("Background append only file rewriting started");
-}
-
-// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]. Nothing acknowledged is lost either way: NOSAVE
-// only skips the checkpoint, and the next start replays the log. Valkey's SAFE and FAILOVER ask for
-// what a leader always does: it hands over first.
-void shutdown(ClientContext& client, Args args) {
-  ShutdownMode mode = ShutdownMode::kCheckpoint;
-  bool abort = false;
-  bool save = false;
-  for (std::string_view arg : args.subspan(1)) {
-    if (same_word(arg, "nosave")) {
-      mode = ShutdownMode::kNoCheckpoint;
-    } else if (same_word(arg, "save")) {
-      save = true;
-    } else if (same_word(arg, "abort")) {
-      abort = true;
-    } else if (!same_word(arg, "now") && !same_word(arg, "force") && !same_word(arg, "safe") &&
-               !same_word(arg, "failover")) {
-      return client.reply().error("ERR syntax error");
-    }
-  }
-  if ((abort && args.size() > 2) || (save && mode == ShutdownMode::kNoCheckpoint)) {
-    return client.reply().error("ERR syntax error");
-  }
-  if (abort) return client.reply().error("ERR No shutdown in progress.");
-  client.reply_later();
-  client.session().departure.stops_node = true;
-  client.node().shutdown(mode);
-}
-
 // Whether DEBUG is allowed. Otherwise writes Redis' error.
 bool may_debug(ClientContext& client) {
   const DebugCommand allowed = client.loop().config().server.enable_debug_command;
@@ -278,20 +215,6 @@ constexpr CommandSpec kServerRows[] = {
     local_row(kServerAdmin, "module|list", 2, "4.0.0", "O(1)", "List the modules: there are none",
               "", module_list),
     help_row({"server", "@slow", kLoadingStale}, "module|help", "5.0.0", module_help),
-    local_row(kFastAdmin, "lastsave", 1, "1.0.0", "O(1)",
-              "Get the UNIX time stamp of the last successful save to disk", "", lastsave),
-    local_row(kServerAdmin.with(command::kFlagNoMulti), "save", 1, "1.0.0",
-              "O(N) where N is what changed since the last checkpoint",
-              "Synchronously take a checkpoint", "", save),
-    local_row(kServerAdmin, "bgsave", -1, "1.0.0", "O(1)", "Take a checkpoint in the background",
-              "[SCHEDULE | CANCEL]", bgsave),
-    local_row(kServerAdmin, "bgrewriteaof", 1, "1.0.0", "O(1)",
-              "Take a checkpoint in the background, so that the log becomes shorter", "",
-              bgrewriteaof),
-    local_row(kServerAdmin.with(kLoadingStale | command::kFlagNoMulti), "shutdown", -1, "1.0.0",
-              "O(N) where N is what changed since the last checkpoint",
-              "Take a checkpoint and shut down the server",
-              "[NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]", shutdown),
     local_row({"server", "@read @fast", command::kFlagReadOnly | command::kFlagFast}, "lolwut", -1,
               "5.0.0", "O(1)", "Display some computer art and the version", "[VERSION version]",
               lolwut),

@@ -3,37 +3,21 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "base/logger.h"
-#include "command/keys/export.h"
 #include "rdb/crc64.h"
-#include "script/catalog.h"
-#include "storage/store/frozen_store.h"
+#include "server/rdb/rdb_conversion.h"
 
 namespace kvorum::server {
 namespace {
 
 constexpr uint32_t kExportsMax = 16;
-constexpr size_t kExportPartBytes = 64 << 10;
-// Besides room for the largest values, as far as the node can spare it.
-constexpr uint64_t kExportCacheBytes = 32 << 20;
-// An export gives up this long before the node would refuse writes.
-constexpr uint64_t kExportDiskMarginBytes = 64 << 20;
 constexpr int kExportPatienceMs = 60'000;
 constexpr int kExportPollMs = 100;
 
 }  // namespace
-
-void export_libraries(command::Keyspace& keys, rdb::FileWriter& file) {
-  script::Catalog catalog(keys);
-  for (const std::string& name : catalog.library_names()) {
-    if (const auto library = catalog.library(name)) file.library(library->source);
-    if (!file.spill()) return;
-  }
-}
 
 RdbExporter::RdbExporter(storage::Store& store, RuntimeSettings& settings)
     : store_(store), settings_(settings) {
@@ -74,79 +58,33 @@ void RdbExporter::run(const RdbExport& job) {
               "ERR " + sent.error().message);
 }
 
-Status RdbExporter::may_grow(const RdbExport& job, uint64_t bytes) {
-  if (!is_wanted(job)) return fail("the connection was closed");
-  const storage::StoreStats stats = store_.stats();
-  const uint64_t reserved =
-      std::max(settings_.snapshot()->storage.min_free_bytes, stats.disk_bytes_needed);
-  if (stats.disk_bytes_free >= reserved + kExportDiskMarginBytes + bytes) return ok();
-  return fail("the node's disk has no room for the RDB file: free some space, or ask another node");
-}
-
-Status RdbExporter::write(const RdbExport& job, Spool& spool, uint64_t offset,
-                          std::string_view bytes) {
-  const bool appends = offset == spool.bytes;
-  if (appends) {
-    if (Status allowed = may_grow(job, bytes.size()); !allowed) return allowed;
-    spool.bytes += bytes.size();
-  }
-  Status written = spool.file.write(offset, bytes);
-  // A large backlog of dirty pages would delay the syncs of the write-ahead log.
-  if (written && appends) written = spool.file.write_out();
-  if (!written) return fail("can't write a temporary file: {}", written.error().message);
-  return ok();
-}
-
 Result<RdbExporter::Spool> RdbExporter::convert(const RdbExport& job) {
-  if (auto taken = store_.checkpoint(); !taken) return tl::unexpected(taken.error());
-  const auto source = store_.open_backup();
-  if (!source) return fail("{}: try again later, or ask another node", source.error().message);
   const auto config = settings_.snapshot();
-  const auto frozen =
-      storage::FrozenStore::open(**source, config->node.data_dir + "/store (checkpoint)",
-                                 kExportCacheBytes + std::min(4 * config->storage.max_value_bytes,
-                                                              cache_bytes_of(*config) / 8));
-  if (!frozen) return tl::unexpected(frozen.error());
-  command::Keyspace keys((*frozen)->view(), std::max(job.now, (*source)->applied_state().stamp), 0);
-  auto created = net::TemporaryFile::create(config->node.data_dir);
-  if (!created) {
+  auto file = net::TemporaryFile::create(config->node.data_dir);
+  if (!file) {
     return fail("can't create a temporary file in {}: {}", config->node.data_dir,
-                created.error().message);
+                file.error().message);
   }
-  Spool spool{*std::move(created)};
-  const bool for_valkey = config->node.rdb_format == RdbFormat::kValkey;
-  rdb::FileWriter file(
-      [&](uint64_t offset, std::string_view bytes) { return write(job, spool, offset, bytes); },
-      for_valkey ? rdb::Dialect::kValkey : rdb::Dialect::kRedis);
-  export_libraries(keys, file);
-  if (!job.functions_only) command::export_keys(keys, file);
-  if (file.needs_newest_version()) {
-    log_warning(
-        "the RDB file needs {} or later, because hash fields have times to live (see "
-        "node.rdb_format)",
-        for_valkey ? "Valkey 9" : "Redis 7.4");
-  }
-  if (const Status finished = file.finish(); !finished) return tl::unexpected(finished.error());
-  return spool;
+  const RdbConversion conversion{
+      .name = "checkpoint", .functions_only = job.functions_only, .now = job.now, .go_on = [&] {
+        return is_wanted(job) ? ok() : fail("the connection was closed");
+      }};
+  const Result<ConvertedRdb> converted = convert_to_rdb(store_, *config, conversion, *file);
+  if (!converted) return tl::unexpected(converted.error());
+  if (!converted->warning.empty()) log_warning("{}", converted->warning);
+  return Spool{*std::move(file), converted->bytes};
 }
 
 Status RdbExporter::send(const RdbExport& job, const Spool& spool) const {
-  uint64_t crc = 0;
+  const auto deliver = [&](RdbExport::Part part, std::string bytes) {
+    return wait_until_drained(job).map([&] { job.deliver(part, std::move(bytes)); });
+  };
   job.deliver(RdbExport::Part::kMore, fmt::format("${}\r\n", spool.bytes + rdb::kChecksumBytes));
-  for (uint64_t offset = 0; offset < spool.bytes; offset += kExportPartBytes) {
-    std::string part(std::min<uint64_t>(spool.bytes - offset, kExportPartBytes), '\0');
-    if (const Status read = spool.file.read(offset, part); !read) {
-      return fail("can't read a temporary file: {}", read.error().message);
-    }
-    crc = rdb::crc64(part, crc);
-    if (Status drained = wait_until_drained(job); !drained) return drained;
-    job.deliver(RdbExport::Part::kMore, std::move(part));
-  }
-  if (Status drained = wait_until_drained(job); !drained) return drained;
-  std::string checksum;
-  rdb::write_checksum(crc, checksum);
-  job.deliver(RdbExport::Part::kLast, std::move(checksum));
-  return ok();
+  Result<std::string> checksum = read_rdb_parts(spool.file, spool.bytes, [&](std::string part) {
+    return deliver(RdbExport::Part::kMore, std::move(part));
+  });
+  if (!checksum) return tl::unexpected(checksum.error());
+  return deliver(RdbExport::Part::kLast, *std::move(checksum));
 }
 
 Status RdbExporter::wait_until_drained(const RdbExport& job) const {

@@ -13,14 +13,9 @@
 #include "config/runtime_settings.h"
 #include "net/fd.h"
 #include "net/temporary_file.h"
-#include "rdb/file_writer.h"
-#include "state/keyspace.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
-
-// Writes the libraries of functions. Ends early if the file fails.
-void export_libraries(command::Keyspace& keys, rdb::FileWriter& file);
 
 // Shared by the exporter and a client's loop.
 struct RdbExport {
@@ -57,8 +52,6 @@ class RdbExporter final : public Stage {
 
   bool is_wanted(const RdbExport& job) const { return !stopping_.load() && !job.cancelled.load(); }
   void run(const RdbExport& job);
-  Status may_grow(const RdbExport& job, uint64_t bytes);
-  Status write(const RdbExport& job, Spool& spool, uint64_t offset, std::string_view bytes);
   Result<Spool> convert(const RdbExport& job);
   Status send(const RdbExport& job, const Spool& spool) const;
   Status wait_until_drained(const RdbExport& job) const;
