@@ -33,8 +33,11 @@ namespace overflow = kvorum::overflow;
 
 // Blocks from this size on have an arena of their own.
 constexpr size_t kHugeBytes = 8 << 20;
-// With more memory, only huge blocks overflow, because no entry needs so much in smaller ones.
+// With more memory, only huge blocks need overflow, because no entry needs so much in smaller ones.
 constexpr uint64_t kAmpleMemoryBytes = uint64_t{8} << 30;
+// A gap between mappings adds one or two of them, and Linux allows a process 65,530. So a free
+// extent only becomes a gap if no more than this many of its size fit into the memory.
+constexpr uint64_t kGapsMax = 8192;
 
 // A limit for mappings counts whole stacks, and a node has more than 20 threads. The deepest
 // recursion that a script is allowed takes about half of this.
@@ -68,17 +71,13 @@ void adapt_to_limits(int count, char** arguments, char**) {
   gnu::section(".preinit_array")]] void (*const kBeforeAllocations)(int, char**,
                                                                     char**) = adapt_to_limits;
 
-template <class Number>
-std::optional<Number> read_control(const char* control) {
-  Number number = 0;
-  size_t bytes = sizeof(number);
-  if (mallctl(control, &number, &bytes, nullptr, 0) != 0) return std::nullopt;
-  return number;
-}
-
-std::optional<unsigned> lasting_arena() {
-  static const std::optional<unsigned> arena = read_control<unsigned>("arenas.create");
-  return arena;
+template <class Value>
+std::optional<Value> read_control(const char* control) {
+  Value value{};
+  // NOLINTNEXTLINE(bugprone-sizeof-expression): the hooks are passed as a pointer
+  size_t bytes = sizeof(Value);
+  if (mallctl(control, &value, &bytes, nullptr, 0) != 0) return std::nullopt;
+  return value;
 }
 
 // It is made with the first huge block.
@@ -127,22 +126,24 @@ SlabUse slab_of(const void* block) {
   return use;
 }
 
-// A thread's usual cache would mix the arenas.
-int flags_for_lasting() {
-  const std::optional<unsigned> arena = lasting_arena();
-  const std::optional<unsigned> cache =
-      arena ? read_control<unsigned>("tcache.create") : std::nullopt;
-  return arena && cache ? MALLOCX_ARENA(*arena) | MALLOCX_TCACHE(*cache) : 0;
-}
-
 // Extent hooks; see jemalloc(3). Those that return a bool return false for success. Under a limit
 // for mappings, jemalloc maps and unmaps each extent. Otherwise it retains addresses, and commits
-// and decommits parts of them. An extent that is not committed never has overflow.
+// and decommits parts of them. An extent that is not committed reads as zeros or is inaccessible,
+// and never has overflow.
 struct UsualExtents {
   extent_hooks_t* hooks = nullptr;
   bool retained = false;
-  bool overcommitted = false;  // then an extent stays accessible while it is not committed
+  // False under strict overcommit, and if a sandbox hides the mode. Then extents are inaccessible
+  // until they are committed.
+  bool overcommitted = false;
+  bool large_pages = false;
+
+  // Whether each free extent would become a gap, however small it is.
+  bool leave_gaps() const { return hooks != nullptr && !(retained && overcommitted); }
 } usual;
+
+// A smaller free extent only gives back its pages, and stays part of its mapping.
+size_t gap_bytes_min = 0;
 
 // jemalloc aligns the blocks for its own records to large pages. Addresses that cannot be written
 // do not count towards `ulimit -d`, so they can hold the place.
@@ -183,40 +184,48 @@ void* map_extent(extent_hooks_t*, void* address, size_t bytes, size_t alignment,
   return memory;
 }
 
-// Returns whether any of it was overflow.
-bool count_returned(void* address, size_t bytes) {
-  const size_t in_files = overflow::forget(address, bytes);
-  overflow::count_ordinary(-static_cast<int64_t>(bytes - in_files));
-  return in_files > 0;
+void count_returned(size_t ordinary_bytes) {
+  overflow::count_ordinary(-static_cast<int64_t>(ordinary_bytes));
 }
 
+// If this refuses, jemalloc decommits the extent and retains it.
 bool unmap_extent(extent_hooks_t*, void* address, size_t bytes, bool committed, unsigned arena) {
   if (usual.retained) return true;
-  if (committed) count_returned(address, bytes);
+  const size_t in_files = overflow::forget(address, bytes);
+  if (in_files == 0 && bytes < gap_bytes_min) return true;
+  if (committed) count_returned(bytes - in_files);
   return usual.hooks->dalloc(usual.hooks, address, bytes, committed, arena);
 }
 
-bool commit_extent(extent_hooks_t*, void* extent, size_t size, size_t offset, size_t bytes,
-                   unsigned arena) {
+bool commit_extent(extent_hooks_t*, void* extent, size_t, size_t offset, size_t bytes, unsigned) {
   char* const address = static_cast<char*>(extent) + offset;
   if (overflow::is_needed_for(bytes) && overflow::map(address, bytes) != nullptr) return false;
-  if (!usual.overcommitted && usual.hooks->commit(usual.hooks, extent, size, offset, bytes, arena))
+  if (!usual.overcommitted && mprotect(address, bytes, PROT_READ | PROT_WRITE) != 0) {
     return overflow::map(address, bytes) == nullptr;
+  }
   overflow::count_ordinary(static_cast<int64_t>(bytes));
   return false;
 }
 
-bool decommit_extent(extent_hooks_t*, void* extent, size_t size, size_t offset, size_t bytes,
-                     unsigned arena) {
+// Only a new mapping releases a file, or a share of the commit limit. It has the flags of
+// jemalloc's own mappings, so that the kernel can join it with its neighbours.
+bool map_anew(void* address, size_t bytes) {
+  const int access = usual.overcommitted ? PROT_READ | PROT_WRITE : PROT_NONE;
+  const int flags =
+      MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | (usual.overcommitted ? MAP_NORESERVE : 0);
+  if (mmap(address, bytes, access, flags, -1, 0) != address) return false;
+  if (usual.large_pages) madvise(address, bytes, MADV_HUGEPAGE);
+  return true;
+}
+
+bool decommit_extent(extent_hooks_t*, void* extent, size_t, size_t offset, size_t bytes, unsigned) {
   char* const address = static_cast<char*>(extent) + offset;
-  const bool had_overflow = count_returned(address, bytes);
-  if (!usual.overcommitted)
-    return usual.hooks->decommit(usual.hooks, extent, size, offset, bytes, arena);
-  if (!had_overflow) return madvise(address, bytes, MADV_DONTNEED) != 0;
-  constexpr int kReplacing = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED;
-  if (mmap(address, bytes, PROT_READ | PROT_WRITE, kReplacing, -1, 0) != address) return true;
-  madvise(address, bytes, MADV_HUGEPAGE);
-  return false;
+  const size_t in_files = overflow::forget(address, bytes);
+  count_returned(bytes - in_files);
+  if (in_files > 0 || (!usual.overcommitted && bytes >= gap_bytes_min)) {
+    return !map_anew(address, bytes);
+  }
+  return madvise(address, bytes, MADV_DONTNEED) != 0;
 }
 
 // The usual hook sets up the cache of a thread that has only freed so far. That needs a lock which
@@ -225,33 +234,76 @@ bool merge_extents(extent_hooks_t*, void*, size_t, void*, size_t, bool, unsigned
   return false;
 }
 
-bool install_extent_hooks() {
-  size_t pointer_bytes = sizeof(void*);
-  size_t flag_bytes = sizeof(bool);
-  if (mallctl("arena.0.extent_hooks", &usual.hooks, &pointer_bytes, nullptr, 0) != 0 ||
-      mallctl("opt.retain", &usual.retained, &flag_bytes, nullptr, 0) != 0) {
-    return false;
-  }
+UsualExtents find_usual_extents() {
+  const auto hooks = read_control<extent_hooks_t*>("arena.0.extent_hooks");
+  const auto retained = read_control<bool>("opt.retain");
+  const std::string_view large_pages = read_control<const char*>("opt.thp").value_or("");
+  if (!hooks || !retained) return {};
   // jemalloc refuses to commit a page if it relies on overcommit.
   const auto page_bytes = static_cast<size_t>(getpagesize());
   void* const page = mmap(nullptr, page_bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (page == MAP_FAILED) return false;
-  usual.overcommitted = usual.hooks->commit(usual.hooks, page, page_bytes, 0, page_bytes, 0);
+  if (page == MAP_FAILED) return {};
+  const bool overcommitted = (*hooks)->commit(*hooks, page, page_bytes, 0, page_bytes, 0);
   munmap(page, page_bytes);
+  return {*hooks, *retained, overcommitted, large_pages == "always"};
+}
 
-  static extent_hooks_t hooks = *usual.hooks;
-  hooks.alloc = map_extent;
-  hooks.dalloc = unmap_extent;
-  hooks.commit = commit_extent;
-  hooks.decommit = decommit_extent;
-  hooks.merge = merge_extents;
-  hooks.purge_forced = nullptr;  // jemalloc would expect zeros, but a file keeps its content
-  set_for_arena(huge_arena(), "extent_hooks", &hooks);
+void install_hooks(std::optional<unsigned> arena) {
+  static extent_hooks_t hooks = [] {
+    extent_hooks_t ours = *usual.hooks;
+    ours.alloc = map_extent;
+    ours.dalloc = unmap_extent;
+    ours.commit = commit_extent;
+    ours.decommit = decommit_extent;
+    ours.merge = merge_extents;
+    ours.purge_forced = nullptr;  // jemalloc would expect zeros, but a file keeps its content
+    return ours;
+  }();
+  set_for_arena(arena, "extent_hooks", &hooks);
+}
+
+// An arena may not exist yet. Then the first call creates it, but silently drops the hooks if
+// another thread is creating it too.
+void install_hooks_for_threads() {
+  const unsigned arenas = read_control<unsigned>("opt.narenas").value_or(1);
+  for (unsigned arena = 0; arena < arenas; ++arena) {
+    install_hooks(arena);
+    install_hooks(arena);
+  }
+}
+
+// Runs before main(), because every subcommand could run out of mappings. Huge blocks are too few
+// for that.
+[[gnu::constructor]] void limit_gaps() {
+  usual = find_usual_extents();
+  if (!usual.leave_gaps()) return;
+  gap_bytes_min = kvorum::machine_memory_bytes() / kGapsMax;
+  install_hooks_for_threads();
+}
+
+std::optional<unsigned> lasting_arena() {
+  static const std::optional<unsigned> arena = [] {
+    const std::optional<unsigned> created = read_control<unsigned>("arenas.create");
+    if (usual.leave_gaps()) install_hooks(created);
+    return created;
+  }();
+  return arena;
+}
+
+// A thread's usual cache would mix the arenas.
+int flags_for_lasting() {
+  const std::optional<unsigned> arena = lasting_arena();
+  const std::optional<unsigned> cache =
+      arena ? read_control<unsigned>("tcache.create") : std::nullopt;
+  return arena && cache ? MALLOCX_ARENA(*arena) | MALLOCX_TCACHE(*cache) : 0;
+}
+
+bool install_hooks_for_overflow() {
+  if (usual.hooks == nullptr) return false;
+  install_hooks(huge_arena());
   if (kvorum::machine_memory_bytes() > kAmpleMemoryBytes) return true;
-  // Arena 1 may not exist yet. Then the first call creates it, but silently drops the hooks if
-  // another thread is creating it too.
-  for (const unsigned arena : {0U, 1U, 1U}) set_for_arena(arena, "extent_hooks", &hooks);
-  set_for_arena(lasting_arena(), "extent_hooks", &hooks);
+  install_hooks_for_threads();
+  install_hooks(lasting_arena());
   return true;
 }
 
@@ -291,6 +343,6 @@ void kvorum::let_huge_blocks_last() {
 }
 
 void kvorum::let_memory_overflow_into(const std::string& folder) {
-  static const bool installed = install_extent_hooks();
+  static const bool installed = install_hooks_for_overflow();
   if (installed) overflow::enable(folder);
 }
