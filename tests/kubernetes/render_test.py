@@ -45,6 +45,14 @@ class Chart(unittest.TestCase):
         user = f"\nUSER {security['runAsUser']}:{security['runAsGroup']}\n"
         self.assertIn(user, (CHART.parent / "Dockerfile").read_text())
 
+    def test_a_node_can_write_to_its_temporary_folder(self):
+        for members in self.render("StatefulSet", "readReplicas.count=1"):
+            pod = members["spec"]["template"]["spec"]
+            node = pod["containers"][0]
+            (folder,) = (each["value"] for each in node["env"] if each["name"] == "TMPDIR")
+            (mount,) = (each for each in node["volumeMounts"] if each["mountPath"] == folder)
+            self.assertNotIn("readOnly", mount)
+
     def test_names_are_valid_and_differ(self):
         releases = ["kvorum", "db", "123", "true", "a.b", "x" * 52 + "a", "x" * 52 + "b"]
         names = set()

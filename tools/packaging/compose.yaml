@@ -11,6 +11,8 @@ x-node: &node
   environment:
     KVORUM_SERVER_REQUIREPASS: ${KVORUM_PASSWORD:?set it to the password for clients}
     KVORUM_RAFT_SECRET: ${KVORUM_SECRET:?set it to a long random secret for the members}
+    # The root is read-only, and memory overflows here while the data volume is full.
+    TMPDIR: /var/lib/kvorum-backups
   restart: unless-stopped
   stop_grace_period: 5m
   read_only: true

@@ -64,6 +64,8 @@ securityContext:
     - name: POD_NAME
       valueFrom:
         fieldRef: {fieldPath: metadata.name}
+    {{- /* The root is read-only, and memory overflows here while the data volume is full. */}}
+    - {name: TMPDIR, value: /var/lib/kvorum-backups}
     {{- range list "KVORUM_SERVER_REQUIREPASS" "REDISCLI_AUTH" }}
     {{- include "kvorum.secretVariable" (list . $secret "password") | nindent 4 }}
     {{- end }}
