@@ -8,6 +8,7 @@ kvorum_process_test(packaging.library SCRIPT library_test.py LABELS packaging lo
 kvorum_process_test(packaging.package SCRIPT outside_test.py SECONDS 20 LOAD 2 ARGUMENTS package
   LABELS packaging long)
 kvorum_process_test(packaging.unit SCRIPT unit_test.py SECONDS 10 LABELS packaging long)
+kvorum_process_test(packaging.load SCRIPT load_test.py SECONDS 15 LABELS packaging long)
 kvorum_process_test(packaging.image SCRIPT image_test.py SECONDS 10 LABELS packaging long)
 kvorum_process_test(packaging.redis_image SCRIPT redis_image_test.py SECONDS 25
   LABELS packaging long)
@@ -23,6 +24,8 @@ kvorum_process_test(packaging.upgrade SCRIPT upgrade_test.py SECONDS 300 LOAD 3 
   ARGUMENTS 86fee3a LABELS packaging release)
 kvorum_process_test(packaging.later_upgrade SCRIPT upgrade_test.py SECONDS 300 LOAD 3 TIMEOUT 3600
   ARGUMENTS 394bd693 LABELS packaging release)
+kvorum_process_test(packaging.last_upgrade SCRIPT upgrade_test.py SECONDS 400 LOAD 3 TIMEOUT 3600
+  ARGUMENTS 42ff26d7 LABELS packaging release)
 kvorum_process_test(packaging.manual_upgrade SCRIPT manual_test.py SECONDS 400 LOAD 3 TIMEOUT 3600
   ARGUMENTS Upgrade LABELS packaging release)
 

@@ -7,6 +7,7 @@ import sys
 import tempfile
 
 from tests.clients import harness
+from tests.packaging.manager import allowed_calls
 from tests.packaging.service import BUILD_TREE, node, run, settings, write_everything
 
 COMPLETE = """source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
@@ -36,23 +37,6 @@ def check_completion(checks, prefix):
     }.items():
         got = run("bash", "-c", COMPLETE, script, prefix / "bin/kvorum", *typed.split(" "))
         checks.equal(f"completion of '{typed}'", got, want)
-
-
-def expand(names):
-    """The system calls in a list of calls and systemd's @groups."""
-    calls = {name for name in names if not name.startswith("@")}
-    if groups := set(names) - calls:
-        listing = run("systemd-analyze", "syscall-filter", *groups)
-        calls |= expand(re.findall(r"^ +([@\w-]+)$", listing, re.MULTILINE))
-    return calls
-
-
-def allowed_calls(unit):
-    allowed = set()
-    for line in settings(unit, "SystemCallFilter"):
-        calls = expand(line.lstrip("~").split())
-        allowed = allowed - calls if line.startswith("~") else allowed | calls
-    return allowed
 
 
 def traced_calls(prefix):

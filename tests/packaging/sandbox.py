@@ -1,6 +1,6 @@
 """Runs unchanged command lines as a service manager or a container engine would: as an unprivileged
 user, in a read-only root with this machine's /usr, and in a network that only the test can reach.
-Call `enter_namespaces` first. Resource limits and system call filters are not applied."""
+Call `enter_namespaces` first. confine.py adds resource limits and system call filters."""
 
 import contextlib
 import dataclasses

@@ -4,18 +4,14 @@
 
 import contextlib
 import json
-import os
 import pathlib
-import re
-import shlex
-import socket
-import tempfile
 import unittest
 import urllib.request
 
 from tests.clients import harness
 from tests.packaging import sandbox
-from tests.packaging.service import WAIT_SECONDS, run, serving, settings, write_everything
+from tests.packaging.manager import UnitCase
+from tests.packaging.service import run, settings, write_everything
 
 PACKAGED_UNIT = harness.ROOT / "tools/packaging/kvorum.service.in"
 AGENT_UNIT = harness.ROOT / "tools/packaging/kvorum-agent.service.in"
@@ -23,91 +19,10 @@ COPIED_UNIT = harness.ROOT / "tools/kvorum.service"
 RELEASED_UNITS = sorted(pathlib.Path(__file__).with_name("released").iterdir())
 PACKAGED_OPTIONS = (harness.ROOT / "tools/packaging/debian/kvorum.yaml").read_text()
 COPIED_OPTIONS = (harness.ROOT / "config/kvorum.yaml").read_text()
-IDS = {"kvorum": 998}
-PARENTS = {"State": "/var/lib", "Logs": "/var/log", "Runtime": "/run", "Configuration": "/etc"}
-# The settings that add commands, or change their variables or files.
-RELEVANT = r"(?m)^(Exec\w+|\w*Environment\w*|\w+Paths|\w+Directory|DynamicUser)="
-KNOWN = "ExecStartPre ExecStart ExecReload ReadWritePaths WorkingDirectory "
-KNOWN += "EnvironmentFile InaccessiblePaths "  # a sandbox has only the unit's own folders
-KNOWN += " ".join(f"{kind}Directory" for kind in PARENTS)
-NOTIFY_SOCKET = "kvorum-test-notify"
-PROCESSES_ONLY = "/run/proc"  # for ProcSubset=pid
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-class Service:
-    """Stands in for systemd. It treats every unit as if it had ProtectSystem=strict."""
-
-    def __init__(self, unit, options, root, programs):
-        sandbox.require_known(unit.name, re.findall(RELEVANT, unit.read_text()), KNOWN)
-        self.unit = unit
-        user, group = IDS[self.setting("User")], IDS[self.setting("Group")]
-        variables = {"NOTIFY_SOCKET": f"@{NOTIFY_SOCKET}"}
-        files = {sandbox.PROGRAMS: programs, "/proc": PROCESSES_ONLY, "/etc/hosts": root / "hosts"}
-        working_folder = self.setting("WorkingDirectory", "/")
-        self.box = sandbox.Sandbox(user, [group], working_folder, variables, files, {})
-        self.mount_folders(root)
-        (root / "hosts").write_text("127.0.0.1 localhost\n127.0.0.2 twice\n127.0.0.3 twice\n")
-        self.root = root
-        (root / "etc/kvorum/kvorum.yaml").write_text(options)
-        os.chown(root / "etc/kvorum/kvorum.yaml", user, group)
-
-    def setting(self, name, default=""):
-        return " ".join(settings(self.unit, name)) or default
-
-    def mount_folders(self, root):
-        box = self.box
-        allowed = [path.lstrip("-") for path in self.setting("ReadWritePaths").split()]
-        for kind, parent in PARENTS.items():
-            paths = [f"{parent}/{name}" for name in self.setting(f"{kind}Directory").split()]
-            box.variables[f"{kind.upper()}_DIRECTORY"] = ":".join(paths)
-            mode = int(self.setting(f"{kind}DirectoryMode", "755"), 8)
-            for path in paths:
-                mounts = box.writable if parent != "/etc" or path in allowed else box.read_only
-                mounts[path] = box.make_folder(root / path[1:], mode)
-        if self.setting("PrivateTmp") == "yes":
-            box.writable["/tmp"] = box.make_folder(root / "tmp", 0o700)
-
-    def commands(self, name):
-        """$NAME as a word of its own becomes the words of that variable."""
-        variables = {}
-        for path in settings(self.unit, "EnvironmentFile"):
-            words = shlex.split((self.root / path.lstrip("-/")).read_text(), comments=True)
-            variables |= dict(word.split("=", 1) for word in words)
-
-        def expanded(line):
-            for word in shlex.split(line.replace("@kvorum_bindir@", sandbox.PROGRAMS)):
-                yield from variables.get(word[1:], "").split() if word[0] == "$" else [word]
-
-        return [list(expanded(line)) for line in settings(self.unit, name)]
-
-    def execute(self, name):
-        return "".join(self.box.run(*command) for command in self.commands(name))
-
-    @contextlib.contextmanager
-    def running(self):
-        self.execute("ExecStartPre")
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-            manager.bind(f"\0{NOTIFY_SOCKET}")
-            manager.settimeout(WAIT_SECONDS)
-            with serving(self.box.start(*self.commands("ExecStart")), 6379, None) as client:
-                while b"READY=1" not in manager.recv(4096):
-                    pass
-                (pid,) = re.findall(r"process_id:(\d+)", client.call("INFO", "server").decode())
-                self.box.variables["MAINPID"] = pid
-                yield client
-
-
-class Units(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="kvorum-test-"))
-        cls.programs = sandbox.copy_binary(pathlib.Path(cls.folder))
-        run("mount", "--mkdir", "-t", "proc", "-o", "subset=pid", "proc", PROCESSES_ONLY)
-
-    def service(self, unit, options):
-        root = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
-        return Service(unit, options, root, self.programs)
-
+class Units(UnitCase):
     def test_the_units_start_without_warnings_and_keep_their_data(self):
         for unit, options in ((PACKAGED_UNIT, PACKAGED_OPTIONS), (COPIED_UNIT, COPIED_OPTIONS)):
             with self.subTest(unit.name):
@@ -144,26 +59,28 @@ class Units(unittest.TestCase):
         def states():
             self.assertIsNone(process.poll())
             with contextlib.suppress(OSError):
-                with opener.open("http://127.0.0.1:8500/v1/agent/checks") as reply:
+                with OPENER.open("http://127.0.0.1:8500/v1/agent/checks") as reply:
                     return {name: each["Status"] for name, each in json.load(reply).items()}
 
         def define(name):
             check = f'check {{ name = "{name}" args = ["head", "/proc/meminfo"] interval = "1s" }}'
-            text = f"enable_local_script_checks = true\n{check}"
+            # The template makes the agent read the interfaces and the routes.
+            address = '{{ GetDefaultInterfaces | attr \\"address\\" }}'
+            text = f'enable_local_script_checks = true\nbind_addr = "{address}"\n{check}'
             (agent.root / "etc/kvorum/agent.d/check.hcl").write_text(text)
 
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         member = self.service(PACKAGED_UNIT, "consul: {port: 18500}")
         agent = self.service(AGENT_UNIT, "")
-        self.assertEqual(settings(AGENT_UNIT, "ProcSubset"), [])
-        agent.box.read_only["/proc"] = "/proc"
         (agent.root / "etc/default").mkdir()
         flags = 'AGENT_FLAGS="--nodes 127.0.0.1:6379"'
         (agent.root / "etc/default/kvorum-agent").write_text(flags)
         define("first")
-        with member.running(), agent.box.start(*agent.commands("ExecStart")) as process:
+        run("ip", "route", "replace", "default", "dev", "hub")
+        with member.running(), agent.start() as process:
             try:
                 harness.wait_until(lambda: states() == {"first": "passing"}, "the script passes")
+                with OPENER.open("http://127.0.0.1:8500/v1/agent/self") as reply:
+                    self.assertEqual(json.load(reply)["Member"]["Addr"], sandbox.GATEWAY)
                 define("second")
                 children = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children")
                 agent.box.variables["MAINPID"] = children.read_text().strip()
@@ -172,6 +89,18 @@ class Units(unittest.TestCase):
             finally:
                 process.terminate()
         self.assertEqual(process.returncode, 0)
+
+    def test_a_node_resolves_names_and_runs_checks_without_netlink(self):
+        options = "consul: {port: 8500}\nhttp: {port: 9379}\ndns: {port: 8600}\n"
+        options += "services: {check_networks: [127.0.0.0/8]}\n"
+        check = {"HTTP": "http://localhost:9379/health", "Interval": "1s"}
+        body = json.dumps({"Name": "web", "Address": "192.0.2.1", "Check": check}).encode()
+        route = "http://127.0.0.1:8500/v1/agent/service/register"
+        question = ["dig", "@127.0.0.1", "-p", "8600", "+short", "web.service.consul"]
+        with self.service(PACKAGED_UNIT, options).running():
+            request = urllib.request.Request(route, body, method="PUT")
+            harness.wait_until(lambda: OPENER.open(request), "it registers", ignore=OSError).close()
+            harness.wait_until(lambda: run(*question) == "192.0.2.1", "the check passes", pause=0.1)
 
     def test_released_units_start(self):
         for unit in RELEASED_UNITS:
@@ -192,5 +121,6 @@ class Units(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    harness.require_program("dig")
     sandbox.enter_namespaces()
     unittest.main()
