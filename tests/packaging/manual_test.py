@@ -21,8 +21,9 @@ from tests.packaging.service import BUILD_TREE, build_package, run
 from tests.packaging.upgrade_test import build_release
 
 ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
-LAST_RELEASE = "a5265e36"
+LAST_RELEASE, ITS_LEVEL = "42ff26d7", 11
 SCRATCH = pathlib.Path("/run/scratch")  # in the test's private /run
+RUNNING_VERSION = "/proc/$(cat /run/kvorum.pid)/exe --version"  # see stand_ins/systemctl
 
 
 def sections(page):
@@ -146,8 +147,8 @@ class Upgrade(OnMachines):
         password = (self.home / "kvorum-setup/admin.password").read_text()
         flags = "--tls --cacert /etc/kvorum/ca.crt --user admin"
         for machine, shell in zip(self.machines, self.shells):
-            for package in (old, new_package()):
-                machine.upload(package, package.name)
+            for folder, package in (("old", old), ("new", new_package())):
+                machine.upload(package, f"{folder}/{package.name}")
             shell.type(f"export REDISCLI_AUTH={password}")
             shell.type(f'redis-cli() {{ command redis-cli {flags} "$@"; }}')
 
@@ -159,9 +160,9 @@ class Upgrade(OnMachines):
         """Takes the leader last, and counts the restarts in a key."""
         for shell in sorted(self.shells, key=lambda each: "master" in each.run("redis-cli role")):
             shell.follow("upgrade.md", heading, "4. Wait until the node has caught up")
-            self.assertEqual("secret_" in shell.run("redis-cli config get 'watch.*'"), is_new)
+            self.assertEqual(f"level {ITS_LEVEL})" not in shell.run(RUNNING_VERSION), is_new)
             shell.type("redis-cli incr restarts")
-            shell.type("redis-cli info raft | grep feature_level", "raft_feature_level:10")
+            shell.type("redis-cli info raft | grep feature_level", f"…level:{ITS_LEVEL}")
 
     def test_a_cluster_is_upgraded_rolled_back_and_upgraded_again(self):
         self.start_old_cluster()
