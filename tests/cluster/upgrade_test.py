@@ -8,6 +8,7 @@ were killed, so their last writes are only in the log.
 """
 
 import pathlib
+import re
 import sys
 import tarfile
 import unittest
@@ -18,7 +19,10 @@ from tests.cluster.nodes import SMALL, Cluster, pairs
 FOLDERS = pathlib.Path(__file__).resolve().parent / "testdata"
 YEAR_2100_MS = 4_102_444_800_000
 REMOVED = 1424082949752273355  # a member of level0
-LEVEL = b"11"  # that this version supports
+# The highest level that this version supports.
+LEVEL = re.search(
+    rb"kFeatureLevelMax\{(\d+)\}", (harness.ROOT / "src/base/feature_level.h").read_bytes()
+)[1]
 # The events are as old as the folder.
 OPTIONS = ["--storage.wal-segment-bytes", "1MiB", "--watch.history.max-age", "0"]
 HOLD = ["--raft.hold-feature-level", "yes"]

@@ -1,12 +1,14 @@
 """Where the process tests of the released commits do not apply to this tree, and why.
 
 An entry needs one of these reasons: a refusal has become a success, a wrong result was corrected,
-an option restores the older behaviour, or the test depends on internals. Any other failure is a
-defect of the server. Differences that users can notice belong in docs/operations/upgrade.md too.
+users gain by a change, or the test depends on internals. Any other failure is a defect of the
+server. Differences that users can notice belong in docs/changelog.md too, with their upgrade step.
 """
 
 import collections
 import pathlib
+
+from tests.cluster.upgrade_test import LEVEL
 
 FIRST, SECOND, THIRD, FOURTH = ALL = ("b9e1e32", "86fee3a", "394bd693", "a5265e36")
 BEFORE_1_0 = (FIRST, SECOND, THIRD)
@@ -46,19 +48,18 @@ LEFT_OUT = (
 
 # fmt: off
 EDITS = (
-    # Options restore the older behaviour.
-    Edit([SECOND], "http/kv_test.py", '"s[v]/", *', '"s[v]/", "--services.instances=plain", *'),
-    Edit([SECOND], "clients/users_test.py", "    def test_a_script_pays_for_its_checks(self):\n",
-         "    def test_a_script_pays_for_its_checks(self):\n"
-         "        self.admin.call('CONFIG', 'SET', 'scripts.max_steps', 20_000_000)\n"),
-    Edit([THIRD], "import/files_test.py", '"import", "zones/main"',
-         '"import", "zones/main", "--ignore-ttls"'),
-    Edit([THIRD], "import/files_test.py", '"example.org", status=1',
-         '"example.org", "--ignore-ttls"'),
-
+    # More keys count as service instances.
+    without([SECOND], "http/kv_test.py", "targets_come_from_strings_and_hashes"),
+    # Scripts may take more steps.
+    without([SECOND], "clients/users_test.py", "a_script_pays_for_its_checks"),
+    # Imported records keep their TTLs.
+    without([THIRD], "import/files_test.py", "a_zone_file_includes_files"),
+    Edit([THIRD], "import/files_test.py",
+         'self.assertEqual(self.call("SMEMBERS", "dns.www.example.org/A")', "#"),
     # A rollback restores values that are older than the history.
     without([THIRD], "cli/rollback_test.py", "only_what_is_needed"),
     # DNS serves more types of records.
+    Edit([THIRD], "import/files_test.py", '"example.org", status=1', '"example.org"'),
     Edit([THIRD], "import/files_test.py", 'self.assertIn("1 records of the type HINFO"', "#"),
     # A node that is loading confirms a watch afterwards instead of refusing it.
     Edit([THIRD, FOURTH], "cluster/loading_test.py", ', ["SUBSCRIBE", "__watch__:last"]', ""),
@@ -66,9 +67,8 @@ EDITS = (
     without([SECOND], "docs/docs_test.py", "the_page_of_commands"),
     Edit([SECOND], "clients/command_table_test.py",
          'checks.equal("every reason belongs to a m', "#"),
-    Edit([SECOND], "cluster/upgrade_test.py", 'LEVEL = b"5"', 'LEVEL = b"11"'),
-    Edit([THIRD], "cluster/upgrade_test.py", 'LEVEL = b"9"', 'LEVEL = b"11"'),
-    Edit([FOURTH], "cluster/upgrade_test.py", 'LEVEL = b"10"', 'LEVEL = b"11"'),
+    *(Edit([commit], "cluster/upgrade_test.py", f'LEVEL = b"{level}"', f"LEVEL = {LEVEL}")
+      for commit, level in ((SECOND, 5), (THIRD, 9), (FOURTH, 10))),
     Edit([SECOND], "../src/server/ERRORS.md",
          "(error) ERR value exceeds maximum allowed size (8388608 bytes)", "OK"),
     # A local client may back up to any folder outside the data.
