@@ -11,7 +11,7 @@ file(RENAME "${root}/usr/share/zsh/site-functions" "${root}/usr/share/zsh/vendor
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(WRITE "${root}/usr/share/doc/kvorum/changelog"
   "kvorum (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
-  "  * Built from the source repository, whose history lists the changes.\n\n"
+  "  * See docs/changelog.md in this folder.\n\n"
   " -- ${CPACK_PACKAGE_CONTACT}  ${date}\n")
 
 function(run_in_root)
