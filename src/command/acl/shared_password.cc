@@ -110,10 +110,14 @@ bool SharedPassword::was_replaced(std::string_view hash, UnixMillis since) const
 
 // A cluster that needs a login reports even without the option. That tells its members from later
 // ones, whose option must not add a password.
-bool SharedPassword::awaits(const PasswordReport& report, bool is_open) const {
+bool SharedPassword::awaits(const PasswordReport& report, const raft::Configuration& cluster,
+                            bool is_open) const {
   if (starts_.empty()) return !report.option.empty() || !is_open;
   const auto start = starts_.find(report.node);
-  return start == starts_.end() || start->second.run != report.run;
+  if (start != starts_.end() && start->second.run == report.run) return false;
+  const bool alone = cluster.members.size() == 1;
+  return cluster.level.has_lasting_password() || !outlasts_option(report, alone) ||
+         !start_sets_option(report, alone, is_open);
 }
 
 void SharedPassword::hear(const PasswordReport& report, const raft::Configuration& cluster,
@@ -147,8 +151,7 @@ void SharedPassword::note_start(const PasswordReport& report, FeatureLevel level
   // Below the feature level, members could have different passwords. Their clients keep working.
   const bool adds = known != starts_.end() && known->second.run == 0 && changes_ == 1 &&
                     set_at_ == 0 && first_hash(report.option) == report.started;
-  const bool keeps_password = level.has_lasting_password() && report.option.empty() &&
-                              !hashes_.empty() && !is_from_option_of(report.node, alone);
+  const bool keeps_password = level.has_lasting_password() && outlasts_option(report, alone);
   if (!keeps_password && start_sets_option(report, alone, is_open)) {
     change(report.option);
     of_single_node_ = alone;
@@ -172,12 +175,13 @@ bool SharedPassword::start_sets_option(const PasswordReport& report, bool alone,
   return known->second.run == 0 ? is_first : edit_sets_option(report, known->second);
 }
 
-// A single node's option sets the password at each start. A member's may only have followed a
-// CONFIG SET.
-bool SharedPassword::is_from_option_of(uint64_t node, bool alone) const {
-  const auto before = starts_.find(node);
-  return before != starts_.end() && std::ranges::count(hashes_, before->second.option) > 0 &&
-         ((alone && of_single_node_) || set_at_ == 0);
+// Whether the member has no option, and the password is not one that its option had set. A single
+// node's option sets the password at each start. A member's may only have followed a CONFIG SET.
+bool SharedPassword::outlasts_option(const PasswordReport& report, bool alone) const {
+  if (!report.option.empty() || hashes_.empty()) return false;
+  const auto before = starts_.find(report.node);
+  return before == starts_.end() || std::ranges::count(hashes_, before->second.option) == 0 ||
+         (set_at_ != 0 && !(alone && of_single_node_));
 }
 
 bool SharedPassword::edit_sets_option(const PasswordReport& report, const Start& before) const {

@@ -54,8 +54,8 @@ class SharedPassword {
   bool was_replaced(std::string_view hash, UnixMillis since) const;
 
   // Whether the member has to report this start. `is_open`: the default user's own rules need no
-  // login.
-  bool awaits(const PasswordReport& report, bool is_open) const;
+  // login. A report waits for the feature level at which it removes no password by mistake.
+  bool awaits(const PasswordReport& report, const raft::Configuration& cluster, bool is_open) const;
   // Only the first report of a run counts as a start.
   void hear(const PasswordReport& report, const raft::Configuration& cluster, bool is_open,
             UnixMillis now);
@@ -70,7 +70,7 @@ class SharedPassword {
   };
 
   bool start_sets_option(const PasswordReport& report, bool alone, bool is_open) const;
-  bool is_from_option_of(uint64_t node, bool alone) const;
+  bool outlasts_option(const PasswordReport& report, bool alone) const;
   bool edit_sets_option(const PasswordReport& report, const Start& before) const;
   void note_start(const PasswordReport& report, FeatureLevel level, bool alone, bool is_open);
   void change(const PasswordHashes& hashes);

@@ -58,24 +58,32 @@ DefaultPassword::DefaultPassword(NodeServices& node, bool warns) : node_(node), 
 
 bool DefaultPassword::is_outdated(const Config& config) const {
   return config.server.requirepass != option_ ||
-         node_.state.feature_level.load().has_shared_password() != level_shares_;
+         node_.state.feature_level.load().has_shared_password() != level_shares_ ||
+         node_.state.feature_level.load().has_lasting_password() != level_keeps_;
 }
 
 void DefaultPassword::follow(acl::SharedPassword stored, const raft::Configuration& cluster,
                              bool is_open, bool joining) {
   level_shares_ = node_.state.feature_level.load().has_shared_password();
+  level_keeps_ = node_.state.feature_level.load().has_lasting_password();
   shared_ = (level_shares_ || cluster.level.has_shared_password()) && !joining;
   adopt_requested(stored);
   const std::shared_ptr<const Config> config = node_.settings.snapshot();
   option_ = config->server.requirepass;
   report_.option = hashes_of_option(*config);
-  const bool was_due = std::exchange(report_due_, shared_ && stored.awaits(report_, is_open));
+  // As in Redis, a single node's rules for the default user replace the option that it was given.
+  const bool is_replaced = config->redis.ignores_requirepass && cluster.members.size() == 1;
+  report_.wanted = is_replaced ? std::optional(acl::PasswordHashes()) : std::nullopt;
+  const bool was_due =
+      std::exchange(report_due_, shared_ && stored.awaits(report_, cluster, is_open));
   const bool starts = report_due_ && !was_due;
   const bool had_password = !(starts ? stored : password_).hashes().empty();
   password_ = std::move(stored);
   // An edited option applies from the start, also without a leader.
   if (report_due_) password_.hear(report_, cluster, is_open, 0);
-  if (warns_ && shared_ && is_open && had_password && password_.hashes().empty()) {
+  const bool opens = shared_ && is_open && had_password && password_.hashes().empty() &&
+                     !config->redis.protects_default_user;
+  if (warns_ && opens) {
     log_warning("the password of requirepass is removed, so clients need no login any more");
   }
   if (report_due_) return;

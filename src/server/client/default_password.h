@@ -58,6 +58,7 @@ class DefaultPassword {
   command::acl::PasswordReport report_;
   std::string option_;
   bool level_shares_ = false;
+  bool level_keeps_ = false;
   bool shared_ = false;
   bool report_due_ = false;
   command::acl::SharedPassword password_;  // as it is once the report is applied
