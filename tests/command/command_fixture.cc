@@ -13,6 +13,7 @@
 #include "memory_store.h"
 #include "resp/reply_parser.h"
 #include "script/commands.h"
+#include "state/collection/due_work.h"
 #include "state/database.h"
 #include "state/history_values.h"
 #include "tests/base/sanitized.h"
@@ -227,6 +228,23 @@ EventId CommandRunner::modified(std::string_view key) {
   return header ? header->modified : EventId{};
 }
 
+static bool is_row_of_removals(std::string_view row) {
+  return row.starts_with(due_row(kNeverDue, DueWork::kRemovals));
+}
+
+void CommandRunner::for_each_element_row(const storage::View::VisitElement& visit) {
+  reader_->begin().for_each_element({}, [&](std::string_view row, std::string_view value) {
+    return is_row_of_removals(row) || visit(row, value);
+  });
+  reader_->end();
+}
+
+uint64_t CommandRunner::element_rows() {
+  uint64_t rows = 0;
+  for_each_element_row([&rows](std::string_view, std::string_view) { return ++rows > 0; });
+  return rows;
+}
+
 std::string CommandRunner::contents() {
   std::string text;
   storage::View& view = reader_->begin();
@@ -241,11 +259,13 @@ std::string CommandRunner::contents() {
     text += fmt::format(" {}", key);
     return true;
   });
-  text += "\nelements:";
+  std::string elements;
+  std::string removals;
   view.for_each_element({}, [&](std::string_view key, std::string_view value) {
-    text += fmt::format(" {}={}", key, value);
+    (is_row_of_removals(key) ? removals : elements) += fmt::format(" {}={}", key, value);
     return true;
   });
+  text += fmt::format("\nelements:{}\nremovals:{}", elements, removals);
   const storage::AppliedState& state = view.applied_state();
   text += fmt::format("\nrevision {} keys {}\n", state.revision, state.key_count);
   reader_->end();

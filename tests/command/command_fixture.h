@@ -65,6 +65,9 @@ class CommandRunner {
   std::string history_bytes();
   EventId modified(std::string_view key);
   storage::AppliedState applied() { return store_.applied_state(); }
+  // The element rows, except those of the record of removals.
+  void for_each_element_row(const storage::View::VisitElement& visit);
+  uint64_t element_rows();
   // The whole contents of the store as readable text.
   std::string contents();
 

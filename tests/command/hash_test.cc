@@ -21,14 +21,7 @@ class HashCommands : public CommandTest {
     }
     EXPECT_EQ(run.run(set), "300");
   }
-  uint64_t element_rows() {
-    uint64_t rows = 0;
-    auto reader = store_.get().new_reader();
-    reader->begin().for_each_element(
-        {}, [&rows](std::string_view, std::string_view) { return ++rows > 0; });
-    reader->end();
-    return rows;
-  }
+  uint64_t element_rows() { return run.element_rows(); }
 };
 KVORUM_COMMAND_TESTS(HashCommands);
 

@@ -15,12 +15,7 @@ class Layouts : public CommandTest {
   }
   size_t element_rows() {
     for (int i = 0; i < 10; ++i) run.expire_due(10'000);
-    const std::unique_ptr<storage::Reader> reader = store_.get().new_reader();
-    size_t rows = 0;
-    reader->begin().for_each_element(
-        {}, [&](std::string_view, std::string_view) { return ++rows > 0; });
-    reader->end();
-    return rows;
+    return run.element_rows();
   }
 
   const std::string block_ = std::string(4096, 'x');

@@ -64,14 +64,7 @@ class ListCommands : public CommandTest {
     for (int i = 0; i < elements; ++i) push.push_back(std::to_string(i));
     EXPECT_EQ(run.run(push), std::to_string(elements));
   }
-  uint64_t element_rows() {
-    uint64_t rows = 0;
-    auto reader = store_.get().new_reader();
-    reader->begin().for_each_element(
-        {}, [&rows](std::string_view, std::string_view) { return ++rows > 0; });
-    reader->end();
-    return rows;
-  }
+  uint64_t element_rows() { return run.element_rows(); }
 };
 KVORUM_COMMAND_TESTS(ListCommands);
 

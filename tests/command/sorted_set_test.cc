@@ -26,14 +26,7 @@ class SortedSetCommands : public CommandTest {
     }
     EXPECT_EQ(run.run(add), std::to_string(count));
   }
-  uint64_t element_rows() {
-    uint64_t rows = 0;
-    auto reader = store_.get().new_reader();
-    reader->begin().for_each_element(
-        {}, [&rows](std::string_view, std::string_view) { return ++rows > 0; });
-    reader->end();
-    return rows;
-  }
+  uint64_t element_rows() { return run.element_rows(); }
 };
 KVORUM_COMMAND_TESTS(SortedSetCommands);
 

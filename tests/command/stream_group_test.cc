@@ -15,14 +15,7 @@ class StreamGroups : public CommandTest {
     for (int i = 1; i <= 3; ++i) run(fmt::format("XADD s {}-0 n {}", i, i));
     EXPECT_EQ(run("XGROUP CREATE s g 0"), "OK");
   }
-  uint64_t element_rows() {
-    uint64_t rows = 0;
-    auto reader = store_.get().new_reader();
-    reader->begin().for_each_element(
-        {}, [&rows](std::string_view, std::string_view) { return ++rows > 0; });
-    reader->end();
-    return rows;
-  }
+  uint64_t element_rows() { return run.element_rows(); }
 };
 KVORUM_COMMAND_TESTS(StreamGroups);
 

@@ -13,14 +13,7 @@ class StreamCommands : public CommandTest {
   void add_entries(const std::string& key, int from, int to) {
     for (int i = from; i <= to; ++i) run.run({"XADD", key, fmt::format("{}-0", i), "n", "v"});
   }
-  uint64_t element_rows() {
-    uint64_t rows = 0;
-    auto reader = store_.get().new_reader();
-    reader->begin().for_each_element(
-        {}, [&rows](std::string_view, std::string_view) { return ++rows > 0; });
-    reader->end();
-    return rows;
-  }
+  uint64_t element_rows() { return run.element_rows(); }
 };
 KVORUM_COMMAND_TESTS(StreamCommands);
 

@@ -64,19 +64,10 @@ class ValuesOfEveryType : public CommandTest {
     return replies;
   }
 
-  void visit_element_rows(const storage::View::VisitElement& visit) {
-    const auto reader = store_.get().new_reader();
-    reader->begin().for_each_element({}, visit);
-    reader->end();
-  }
-  size_t element_rows() {
-    size_t rows = 0;
-    visit_element_rows([&rows](std::string_view, std::string_view) { return ++rows > 0; });
-    return rows;
-  }
+  size_t element_rows() { return run.element_rows(); }
   uint64_t element_bytes() {
     uint64_t bytes = 0;
-    visit_element_rows([&bytes](std::string_view row, std::string_view value) {
+    run.for_each_element_row([&bytes](std::string_view row, std::string_view value) {
       bytes += row.size() + value.size();
       return true;
     });

@@ -22,7 +22,9 @@ class WatchedTest : public CommandTest {
     reader->end();
     return {key, seen.modified, seen.since};
   }
-  bool passes(const Watched& watched) { return run.exec({{"INCR", "ran"}}, {watched}) != "(nil)"; }
+  bool passes(const Watched& watched) {
+    return run.exec({{"INCR", "ran"}}, {watched}) != "(nil array)";
+  }
   // Lines may begin with the number of a database.
   void run_all(const std::vector<std::string>& lines) {
     for (const std::string& line : lines) {
@@ -141,7 +143,7 @@ TEST_P(WatchedTest, BelowItsLevelNothingIsRecorded) {
   run_all({"SET k v", "DEL k"});
   EXPECT_EQ(watched.since, std::nullopt);
   EXPECT_TRUE(passes(watched));
-  EXPECT_NE(run.contents().find("\nelements:\n"), std::string::npos);
+  EXPECT_NE(run.contents().find("\nremovals:\n"), std::string::npos);
 }
 
 using WatchedAtLengthTest = WatchedTest;
