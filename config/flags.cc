@@ -217,7 +217,7 @@ Startup configure(const CommandLine& line, const Flags& flags, Errors& errors, E
 void warn_of_unprinted(const Config::Redis& redis, Errors& warnings) {
   if (!redis.dir.empty()) {
     warnings.emplace_back(
-        "`dir` and `save` are left out: give them as flags, or Redis' dump is no longer updated");
+        "`dir` and `save` are left out: give them as flags to keep Redis' files current");
   }
   if (redis.users.empty() && redis.renamed.empty()) return;
   warnings.emplace_back("`user` and `rename-command` are left out: put such rules into acl.file");

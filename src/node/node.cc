@@ -84,6 +84,8 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = finish_takeover(config); !s) return tl::unexpected(s.error());
   Result<std::optional<RedisFiles>> redis_files = examine_redis_files(config);
   if (!redis_files) return tl::unexpected(redis_files.error());
+  if (Status s = *redis_files ? (*redis_files)->check_unused() : ok(); !s)
+    return tl::unexpected(s.error());
   Result<DataFolder> folder = open_folder(config, go_on);
   if (!folder) return tl::unexpected(folder.error());
   if (*redis_files && !(*redis_files)->loads()) {
@@ -348,6 +350,9 @@ void Node::make_loops() {
   if (redis_files_) {
     dump_saver_ = std::make_unique<DumpSaver>(*redis_files_, *store_, settings_, state_, clock_);
     services_->dump_saver = dump_saver_.get();
+    services_->copy_refused = [this](const command::CommandSpec& spec) {
+      note_refused_save(*dump_saver_, spec);
+    };
   }
   const TopologyTracker::Published announce = [this](const Topology& before, const Topology& now) {
     sentinel_->announce(before, now, loops_);

@@ -220,8 +220,7 @@ class Node {
   bool preparation_holds_clients_ = false;
   Preparation::Work preparing_work_;
   std::unique_ptr<Preparation> preparation_;
-  Status outcome_;  // of run()
-  bool stops_for_signal_ = false;
+  Status outcome_;                                        // of run()
   std::unique_ptr<replica::ReplayReader> replay_reader_;  // while the node starts
   raft::Index replayed_from_;
   raft::Index replayed_to_;  // clients are only served once the log is executed up to here

@@ -95,6 +95,8 @@ struct NodeServices {
   // Any thread; never waits for the disk. Empty without an audit log.
   std::function<void(command::AuditRecord)> audit{};
   bool audits_keys = false;
+  // Any thread. A command with Needs::kAllWrites has got no read point. May be empty.
+  std::function<void(const command::CommandSpec&)> copy_refused{};
   // Any thread. Passes a connection on to the Consul port. Empty without that port.
   std::function<void(net::Socket&&)> serve_consul{};
 

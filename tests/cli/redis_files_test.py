@@ -89,6 +89,16 @@ class Dump(unittest.TestCase):
         with switched() as server:
             wait_for_field(server.restart(), "rdb_saves", "1")
             self.assertEqual(in_copy(server, "dump.rdb"), b"new")
+            server.call("FUNCTION", "LOAD", LIBRARY)
+            wait_for_field(server.restart(), "rdb_saves", "1")
+            self.assertEqual(in_copy(server, "dump.rdb", "FCALL", "one", 0), 1)
+
+    def test_a_shutdown_replaces_a_dump_that_a_job_has_taken_away(self):
+        with switched() as server:
+            server.call("SAVE")
+            (server.dir / "dump.rdb").unlink()
+            self.assertEqual(server.stop(), 0)
+            self.assertEqual(in_copy(server, "dump.rdb"), b"new")
 
     def test_a_shutdown_saves_when_redis_does(self):
         def by_signal(number):
@@ -157,6 +167,8 @@ class Dump(unittest.TestCase):
             with second.client() as client:
                 for reply in client.pipeline([("SAVE",), ("BGSAVE",), ("BGREWRITEAOF",)]):
                     self.assertRegex(str(reply), "^CLUSTERDOWN")
+            for field in ("rdb_last_bgsave_status", "aof_last_bgrewrite_status"):
+                self.assertEqual(persistence(second)[field], "err")
 
 
 class AppendOnlyFile(unittest.TestCase):
@@ -173,6 +185,44 @@ class AppendOnlyFile(unittest.TestCase):
             server.process.wait(60)
             server.start()
             self.assertFalse((server.dir / "appendonlydir").exists())
+
+    def test_the_nodes_own_one_goes_also_while_the_option_is_off(self):
+        with switched(*AOF, *NO_SAVE) as server:
+            server.stop()
+            server.arguments = list(NO_SAVE)
+            self.assertFalse((server.start().dir / "appendonlydir").exists())
+            server.call("BGREWRITEAOF")
+            wait_for_field(server, "aof_rewrites", "1")
+            server.call("SET", "balance", "newer")
+            server.stop()
+            self.assertFalse((server.dir / "appendonlydir").exists())
+
+    def test_a_shutdown_that_cannot_write_it_fails(self):
+        with switched(*AOF) as server:
+            (server.dir / "appendonlydir").touch()
+            self.assertRaisesRegex(harness.ReplyError, "Errors", server.call, "SHUTDOWN", "SAVE")
+            self.assertEqual(persistence(server)["aof_last_bgrewrite_status"], "err")
+            shut_down(server, "FORCE")
+            self.assertEqual(server.process.wait(60), 0)
+
+    def test_that_of_a_running_redis_stays(self):
+        with Server(*AOF) as redis, Server(*AOF, kind="kvorum") as server:
+            redis.start().call("SET", "balance", "old")
+            server.dir = redis.dir
+            subprocess.run([*server.command(), "--check-config"], check=True, capture_output=True)
+            self.assertIn("stop Redis first", refusal(server))
+            self.assertEqual(redis.restart().call("GET", "balance"), b"old")
+
+    def test_none_that_was_moved_aside_is_replaced(self):
+        with switched(*AOF, *NO_SAVE) as server:
+            server.stop()
+            server.kind = "redis"
+            shutil.rmtree(server.start().end_redis().dir / "data")
+            server.start()
+            for name, value in (("before-kvorum", b"old"), ("before-kvorum-2", b"new")):
+                (server.dir / f"appendonlydir.{name}").rename(server.dir / "appendonlydir")
+                self.assertEqual(in_copy(server, "appendonlydir"), value)
+                shutil.rmtree(server.dir / "appendonlydir")
 
     def test_that_of_another_server_in_the_same_folder_stays(self):
         with Server(*AOF, "--appendfilename", "appendonly.aof.2") as server:
@@ -211,6 +261,28 @@ class Start(unittest.TestCase):
                 shutil.copy(backup, dump)
                 (server.dir / "data").rename(server.folder / "old")
                 self.assertEqual(server.start().call("GET", "balance"), b"new")
+
+    def test_the_last_dump_with_its_old_time_stops_it_too(self):
+        with switched(*NO_SAVE) as server:
+            server.call("SAVE")
+            backup = shutil.copy2(server.dir / "dump.rdb", server.folder / "backup")
+            server.call("FLUSHALL")
+            server.stop()
+            backup.rename(server.dir / "dump.rdb")
+            self.assertIn(FOREIGN, refusal(server))
+
+    def test_without_dir_it_does_not_leave_its_dump_to_become_outdated(self):
+        with switched() as server, harness.running("kvorum") as node:
+            server.stop()
+            node.stop()
+            shutil.rmtree(node.folder / "data")
+            shutil.copytree(server.dir / "data", node.folder / "data")
+            self.assertEqual(node.start().stop(), 0)
+            shutil.rmtree(node.folder / "data")
+            (server.dir / "data").rename(node.folder / "data")
+            self.assertIn(f"Add --dir {server.dir}", refusal(node))
+            (server.dir / "dump.rdb").unlink()
+            node.start()
 
     def test_what_redis_has_appended_in_between_stops_it(self):
         with switched(*AOF, *NO_SAVE) as server:

@@ -106,7 +106,7 @@ TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
                 "maxmemory-policy allkeys-lru\ndatabases 70000\n"
                 "maxmemory-clients 50%\nreplicaof no one")});
   EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("databases is 65536"), HasSubstr("kept on disk"),
-                                         HasSubstr("no effect: hz, save, watchdog-period")));
+                                         HasSubstr("no effect: hz, watchdog-period")));
   EXPECT_EQ(cache_bytes_of(startup.config), 1U << 30);
   EXPECT_EQ(startup.config.server.max_pending_bytes, (1U << 30) / 100 * 50);
   const std::string_view all[] = {"*"};

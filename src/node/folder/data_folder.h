@@ -33,7 +33,7 @@ namespace kvorum::server {
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
 //   <data>/loading    empty, from before `identity` until the files of Redis are loaded
-//   <data>/redis-files   checked lines, in place of Redis: server/rdb/redis_files.h
+//   <data>/redis-files   checked lines, in place of Redis: server/rdb/redis_files_record.h
 //   <data>/configured-users   text, if any: server/client/applied_users.cc
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine

@@ -33,6 +33,9 @@ std::span<const command::CommandSpec> raft_commands();
 // What SAVE and its relatives write.
 enum class Saves : uint8_t { kCheckpoint, kRedisFiles };
 std::span<const command::CommandSpec> save_commands(Saves saves);
+// For NodeServices::copy_refused.
+class DumpSaver;
+void note_refused_save(DumpSaver& saver, const command::CommandSpec& spec);
 
 // All except those that depend on server.mode.
 void add_all_rows(command::CommandTable& table, Saves saves = Saves::kCheckpoint);

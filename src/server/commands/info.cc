@@ -147,7 +147,7 @@ void report_redis_files(Report& report, const DumpSaver& saver) {
   const bool has_failed = dump.failed.load() || report.node.state.checkpoint_refused.load();
   report.field("rdb_changes_since_last_save", saver.changes_since_dump());
   report.field("rdb_bgsave_in_progress", is_saving ? 1 : 0);
-  report.field("rdb_last_save_time", dump.saved_unix_s.load());
+  report.field("rdb_last_save_time", saver.saved_unix_s());
   report.field("rdb_last_bgsave_status", has_failed ? "err" : "ok");
   report.field("rdb_last_bgsave_time_sec", dump.last_duration_s.load());
   report.field("rdb_saves", dump.saves.load());

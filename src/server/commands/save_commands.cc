@@ -21,10 +21,9 @@ using command::CommandSpec;
 
 void lastsave(ClientContext& client, Args) {
   const NodeServices& node = client.node();
-  const std::atomic<uint64_t>& time = node.dump_saver != nullptr
-                                          ? node.dump_saver->dump_report().saved_unix_s
-                                          : node.state.checkpoint_unix_s;
-  client.reply().integer(static_cast<int64_t>(time.load()));
+  const uint64_t time = node.dump_saver != nullptr ? node.dump_saver->saved_unix_s()
+                                                   : node.state.checkpoint_unix_s.load();
+  client.reply().integer(static_cast<int64_t>(time));
 }
 
 void save(ClientContext& client, Args) {
@@ -74,14 +73,15 @@ void bgrewriteaof(ClientContext& client, Args) {
   client.reply().simple("Background append only file rewriting started");
 }
 
-// As in Redis, the node keeps running if it cannot write the dump. It serves clients until then,
-// and writes the dump once more at its end if they have changed the data.
+// As in Redis, the node keeps running if it cannot write its files. It serves clients until then,
+// and writes the files once more at its end if they have changed the data.
 void save_and_shut_down(ClientContext& client, ShutdownMode mode) {
   const auto on_loop = [mode, session = client.session().reference()](ClientLoop& loop) {
     if (Session* asker = loop.sessions().find(session)) asker->departure.stops_node = true;
     loop.node().shutdown(mode);
   };
-  client.node().dump_saver->save(
+  client.node().dump_saver->prepare_finish(
+      saves_dump(mode),
       [on_loop, &loop = client.loop(), responder = client.reply_later()](const Status& saved) {
         if (saved) return loop.post_task(on_loop);
         responder.reply([](resp::ReplyWriter& reply) {
@@ -108,10 +108,10 @@ void shutdown(ClientContext& client, Args args) {
   ShutdownMode mode = has("save") ? ShutdownMode::kSave : ShutdownMode::kCheckpoint;
   if (has("nosave")) mode = ShutdownMode::kNoCheckpoint;
   const NodeServices& node = client.node();
-  const bool dumps =
-      node.dump_saver != nullptr && node.dump_saver->is_started() && !node.state.joining() &&
-      saves_dump(mode).value_or(!config::save_points_of(client.loop().config()).empty());
-  if (dumps && !has("force")) return save_and_shut_down(client, mode);
+  if (node.dump_saver != nullptr && node.dump_saver->is_started()) {
+    if (!has("force") && !has("nosave")) return save_and_shut_down(client, mode);
+    node.dump_saver->force_finish();
+  }
   client.reply_later();
   client.session().departure.stops_node = true;
   node.shutdown(mode);
@@ -147,6 +147,11 @@ constexpr std::array kCheckpointRows = save_rows(command::Needs::kNothing);
 constexpr std::array kDumpRows = save_rows(command::Needs::kAllWrites);
 
 }  // namespace
+
+void note_refused_save(DumpSaver& saver, const CommandSpec& spec) {
+  if (std::ranges::count(kDumpRows, spec.name, &CommandSpec::name) == 0) return;
+  saver.note_refusal(spec.name == "bgrewriteaof");
+}
 
 std::span<const CommandSpec> save_commands(Saves saves) {
   return saves == Saves::kRedisFiles ? kDumpRows : kCheckpointRows;

@@ -26,7 +26,7 @@ Status check_data_are_whole(const replica::NodeState& state) {
 DumpSaver::DumpSaver(RedisFiles& files, storage::Store& store, RuntimeSettings& settings,
                      replica::NodeState& state, const Clock& clock)
     : files_(files), store_(store), settings_(settings), state_(state), clock_(clock) {
-  dump_report_.saved_unix_s.store(clock_.wall_ms() / 1000);
+  saved_unix_s_.store(clock_.wall_ms() / 1000);
   thread_.host(*this);
 }
 
@@ -35,7 +35,7 @@ DumpSaver::~DumpSaver() {
 }
 
 void DumpSaver::start() {
-  dumped_.changes.store(state_.changes.load());
+  dumped_.changes.store(state_.changes.load() - (files_.may_have_old_dump() ? 1 : 0));
   dumped_.revision.store(files_.dump_revision().value_or(0));
   schedule_.begin(clock_.monotonic(), changes_since_dump() > 0);
   started_.store(true);
@@ -52,17 +52,29 @@ void DumpSaver::stop() {
 }
 
 Status DumpSaver::finish(std::optional<bool> saves) {
-  if (!is_started() || state_.joining()) return ok();
+  if (!is_started()) return ok();
+  Status status = write_last_files(saves, [] { return true; });
+  if (status && changes_since(rewritten_) > 0) status = files_.remove_own_aof();
+  if (changes_since_dump() == 0) static_cast<void>(files_.note_complete());
+  return is_forced_.load() ? ok() : status;
+}
+
+// Redis' append-only file is current after any shutdown, and without one it would start empty.
+Status DumpSaver::write_last_files(std::optional<bool> saves, const IsWanted& is_wanted) {
+  if (state_.joining()) return ok();
   const std::shared_ptr<const Config> config = settings_.snapshot();
-  const auto always = [] { return true; };
-  // Redis' append-only file is current after any shutdown, and without one it would start empty.
-  const Status aof = config->redis.appendonly ? write_aof(always) : ok();
-  const bool is_current = dump_report_.saves.load() > 0 && changes_since_dump() == 0;
-  if (!is_current) {
-    if (!saves.value_or(!config::save_points_of(*config).empty())) return aof;
-    if (Status dump = write_dump(always); !dump) return dump;
-  }
-  return aof ? files_.note_complete() : aof;
+  const bool needs_aof =
+      config->redis.appendonly && (changes_since(rewritten_) > 0 || !files_.has_own_aof());
+  const bool needs_dump = saves.value_or(!config::save_points_of(*config).empty()) &&
+                          (changes_since_dump() > 0 || !files_.has_own_dump());
+  const Status aof = needs_aof ? write_aof(is_wanted) : ok();
+  const Status dump = needs_dump ? write_dump(is_wanted) : ok();
+  return aof ? dump : aof;
+}
+
+void DumpSaver::prepare_finish(std::optional<bool> saves, Done done) {
+  requests_.fetch_add(1);
+  mailbox_.post(Finish{saves, std::move(done)});
 }
 
 void DumpSaver::save(Done done) {
@@ -89,6 +101,12 @@ bool DumpSaver::cancel() {
   return true;
 }
 
+void DumpSaver::note_refusal(bool of_aof) {
+  if ((of_aof ? aof_report_ : dump_report_).failed.exchange(true)) return;
+  log_warning("the {} was not saved, because this node may lack acknowledged writes",
+              of_aof ? "append-only file" : "dump");
+}
+
 uint64_t DumpSaver::changes_since(const Mark& mark) const {
   const uint64_t marked_changes = mark.changes.load();
   const uint64_t marked_revision = mark.revision.load();
@@ -106,10 +124,16 @@ bool DumpSaver::drain() {
 }
 
 void DumpSaver::handle(const Save& request) {
-  const Status saved =
-      write_dump([&] { return !stopping_.load() && (request.done || !cancelled_.load()); });
+  const Status saved = write_dump(
+      [&] { return !stopping_.load() && (request.done || !cancelled_.load()); }, !request.done);
   requests_.fetch_sub(1);
   request.done ? request.done(saved) : in_background_.store(false);
+}
+
+void DumpSaver::handle(const Finish& request) {
+  const Status written = write_last_files(request.saves, [this] { return !stopping_.load(); });
+  requests_.fetch_sub(1);
+  request.done(written);
 }
 
 void DumpSaver::handle(Rewrite) {
@@ -120,15 +144,16 @@ void DumpSaver::handle(Rewrite) {
 void DumpSaver::handle(Look) {
   const std::shared_ptr<const Config> config = settings_.snapshot();
   const Monotonic now = clock_.monotonic();
-  if (config->redis.appendonly && schedule_.is_aof_removal_due(changes_since(rewritten_), now)) {
-    const Status retired = files_.retire_aof();
+  if (schedule_.is_aof_removal_due(changes_since(rewritten_), now)) {
+    const Status retired = files_.remove_own_aof();
     retired ? schedule_.removed_aof() : tell_once(told_failure_, retired.error().message);
   }
   const auto is_wanted = [this] {
     return !stopping_.load() && !cancelled_.load() && requests_.load() == 0;
   };
   if (!in_background_.load()) cancelled_.store(false);
-  if (is_wanted() && !state_.joining() &&
+  // A member that has not caught up yet may need a snapshot, which an open checkpoint keeps out.
+  if (is_wanted() && !state_.joining() && state_.staleness(now) &&
       schedule_.is_dump_due(config::save_points_of(*config), changes_since_dump(), now)) {
     automatic_.store(true);
     static_cast<void>(write_dump(is_wanted));
@@ -137,11 +162,15 @@ void DumpSaver::handle(Look) {
   looks_.store(false);
 }
 
-Status DumpSaver::write_dump(const IsWanted& is_wanted) {
+Status DumpSaver::write_dump(const IsWanted& is_wanted, bool is_background_save) {
   const Monotonic began = clock_.monotonic();
   Status written = write_file(is_wanted, dumped_, dump_report_,
                               [this](uint64_t revision) { return files_.publish_dump(revision); });
   written ? schedule_.dumped(clock_.monotonic()) : schedule_.failed(began, clock_.monotonic());
+  // A job that has sent BGSAVE meanwhile takes a new time for the end of its own dump.
+  if (written && (is_background_save || !in_background_.load())) {
+    saved_unix_s_.store(clock_.wall_ms() / 1000);
+  }
   return written;
 }
 
@@ -176,8 +205,6 @@ Status DumpSaver::write_file(const IsWanted& is_wanted, Mark& mark, Report& repo
   report.last_duration_s.store(duration.count() / 1000);
   report.failed.store(false);
   report.saves.fetch_add(1);
-  // A job that has asked for a newer dump meanwhile waits for this time to change.
-  if (is_wanted()) report.saved_unix_s.store(clock_.wall_ms() / 1000);
   return ok();
 }
 

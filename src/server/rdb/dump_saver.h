@@ -27,7 +27,6 @@ class DumpSaver final : public Stage {
 
   // For INFO.
   struct Report {
-    std::atomic<uint64_t> saved_unix_s{0};
     std::atomic<uint64_t> saves{0};
     std::atomic<int64_t> last_duration_s{-1};
     std::atomic<bool> failed{false};
@@ -49,15 +48,23 @@ class DumpSaver final : public Stage {
   bool is_started() const { return started_.load(); }
   // The dump will have everything that is applied now. `done` is called on the saver's thread.
   void save(Done done);
+  // Writes the files that finish() would write, so that a failure can keep the node running.
+  void prepare_finish(std::optional<bool> saves, Done done);
+  // finish() reports no failure then.
+  void force_finish() { is_forced_.store(true); }
   // False if the last such request has not ended.
   [[nodiscard]] bool save_in_background();
   [[nodiscard]] bool rewrite_aof();
   // False if no dump is being written in the background.
   [[nodiscard]] bool cancel();
 
+  // A request has failed before it came here. Jobs that ignore the reply look at the report.
+  void note_refusal(bool of_aof);
+
   bool is_saving() const { return in_background_.load() || automatic_.load(); }
   bool is_rewriting() const { return rewrites_.load(); }
   uint64_t changes_since_dump() const { return changes_since(dumped_); }
+  uint64_t saved_unix_s() const { return saved_unix_s_.load(); }
   const Report& dump_report() const { return dump_report_; }
   const Report& aof_report() const { return aof_report_; }
 
@@ -67,9 +74,13 @@ class DumpSaver final : public Stage {
   struct Save {
     Done done;  // empty in the background
   };
+  struct Finish {
+    std::optional<bool> saves;
+    Done done;
+  };
   struct Rewrite {};
   struct Look {};
-  using Message = std::variant<Save, Rewrite, Look>;
+  using Message = std::variant<Save, Finish, Rewrite, Look>;
 
   // How far the data had come. Revisions outlast a restart, but count several changes as one.
   struct Mark {
@@ -80,9 +91,11 @@ class DumpSaver final : public Stage {
 
   uint64_t changes_since(const Mark& mark) const;
   void handle(const Save& request);
+  void handle(const Finish& request);
   void handle(Rewrite);
   void handle(Look);
-  Status write_dump(const IsWanted& is_wanted);
+  Status write_last_files(std::optional<bool> saves, const IsWanted& is_wanted);
+  Status write_dump(const IsWanted& is_wanted, bool is_background_save = false);
   Status write_aof(const IsWanted& is_wanted);
   // Writes and syncs the temporary file, and hands its revision to `publish`.
   Status write_file(const IsWanted& is_wanted, Mark& mark, Report& report,
@@ -98,12 +111,14 @@ class DumpSaver final : public Stage {
   SaveSchedule schedule_;
   Mark dumped_;
   Mark rewritten_;
+  std::atomic<uint64_t> saved_unix_s_{0};
   Report dump_report_;
   Report aof_report_;
   std::string told_warning_;
   std::string told_failure_;
   std::atomic<bool> started_{false};
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> is_forced_{false};
   std::atomic<bool> looks_{false};
   std::atomic<uint32_t> requests_{0};  // for a dump, which an automatic one gives way to
   std::atomic<bool> automatic_{false};

@@ -21,7 +21,7 @@ Status check_room_for_rdb(storage::Store& store, const Config& config, uint64_t 
   const storage::StoreStats stats = store.stats();
   const uint64_t reserved = std::max(config.storage.min_free_bytes, stats.disk_bytes_needed);
   if (stats.disk_bytes_free >= reserved + kConversionDiskMarginBytes + bytes) return ok();
-  return fail("the node's disk has no room for the RDB file: free some space, or ask another node");
+  return fail("the node's disk has no room for the RDB file beside its reserve: free some space");
 }
 
 }  // namespace

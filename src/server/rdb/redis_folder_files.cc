@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 
 #include "config/redis_persistence.h"
 #include "net/fd.h"
@@ -16,7 +17,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr std::string_view kAsideEnding = ".before-kvorum";
+constexpr const char* kAsideEnding = ".before-kvorum";
 
 // Redis names the parts <appendfilename>.<number>.<kind>. A file from before Redis 7 keeps its
 // name.
@@ -79,14 +80,51 @@ Result<std::string> fingerprint_of(const std::filesystem::path& file) {
   return fmt::format("{}-{:016x}-{:016x}", info.st_size, end, *crc);
 }
 
-std::filesystem::path aside_path(const Config::Redis& options, const std::filesystem::path& file) {
-  const std::filesystem::path dir = options.dir;
-  if (file.parent_path() == dir) return file.string().append(kAsideEnding);
-  return dir / std::string(options.aof_folder).append(kAsideEnding) / file.filename();
+std::string file_stamp(const std::filesystem::path& file) {
+  struct stat info {};
+  if (::stat(file.c_str(), &info) != 0) return {};
+  return fmt::format("{}-{}.{}", info.st_ino, info.st_mtim.tv_sec, info.st_mtim.tv_nsec);
 }
 
-Status move_aside(const Config::Redis& options, const std::filesystem::path& file) {
-  return move_file(file, aside_path(options, file));
+// File systems soon use the number of a removed folder again, so the time of creation is needed.
+std::string folder_stamp(const std::filesystem::path& folder) {
+  struct statx info {};
+  if (::statx(AT_FDCWD, folder.c_str(), 0, STATX_INO | STATX_BTIME, &info) != 0) return {};
+  return fmt::format("{}-{}.{}", info.stx_ino, info.stx_btime.tv_sec, info.stx_btime.tv_nsec);
+}
+
+// The kernel grants no read lease on such a file. Whoever opens the file during our lease causes a
+// signal, so that must be one that is ignored.
+bool is_being_written(const std::filesystem::path& file) {
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(file, error)) return false;
+  const net::Fd fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
+  return fd.valid() && ::fcntl(fd.get(), F_SETSIG, SIGURG) == 0 &&
+         ::fcntl(fd.get(), F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
+}
+
+std::filesystem::path aside_path(const Config::Redis& options, const std::filesystem::path& file,
+                                 int number) {
+  const std::string ending =
+      number == 1 ? kAsideEnding : fmt::format("{}-{}", kAsideEnding, number);
+  const std::filesystem::path dir = options.dir;
+  if (file.parent_path() == dir) return file.string() + ending;
+  return dir / (options.aof_folder + ending) / file.filename();
+}
+
+Result<std::filesystem::path> move_aside(const Config::Redis& options,
+                                         const std::vector<std::filesystem::path>& files) {
+  int number = 1;
+  const auto is_taken = [&](const std::filesystem::path& file) {
+    std::error_code error;
+    return std::filesystem::exists(aside_path(options, file, number), error);
+  };
+  while (std::ranges::any_of(files, is_taken)) ++number;
+  for (const std::filesystem::path& file : files) {
+    if (Status s = move_file(file, aside_path(options, file, number)); !s)
+      return tl::unexpected(s.error());
+  }
+  return aside_path(options, files.front(), number);
 }
 
 Status move_file(const std::filesystem::path& from, const std::filesystem::path& to) {

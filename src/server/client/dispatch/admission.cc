@@ -60,6 +60,7 @@ std::optional<Verdict> Admission::before_copy(Session& session, const Call& call
     read_points_.wait_linearizable(session);
     return Verdict::kWait;
   }
+  if (loop_.node.copy_refused) loop_.node.copy_refused(copier);
   std::string error(ReadPoints::refusal(session));
   if (const command::Waiver* waiver = copier.rules.waiver)
     error.append(". ").append(waiver->advice);
