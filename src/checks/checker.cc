@@ -151,13 +151,14 @@ void Checker::tick() {
   const bool may_begin = !registry_.is_changing();
   if (const uint64_t term = node_.leads_term(); may_begin && !as_leader_ && term != 0) {
     const std::string token = fmt::format("term {} since {}", term, SystemClock().wall_ms());
-    as_leader_ = std::make_unique<Shift>(*this, Duty{std::nullopt, token},
+    as_leader_ = std::make_unique<Shift>(*this, Duty{std::nullopt, token, !has_seen_leader_},
                                          [this, term] { return node_.leads_term() == term; });
   }
   if (const std::string name = node_.agent_of(); may_begin && !as_agent_ && !name.empty()) {
-    as_agent_ = std::make_unique<Shift>(*this, Duty{name},
+    as_agent_ = std::make_unique<Shift>(*this, Duty{name, "", true},
                                         [this, name] { return node_.agent_of() == name; });
   }
+  has_seen_leader_ |= as_leader_ != nullptr || node_.follows();
   if (as_leader_) as_leader_->tick();
   if (as_agent_) as_agent_->tick();
   timer_.once(as_leader_ || as_agent_ ? kBusyTick : kIdleTick);

@@ -17,6 +17,7 @@ class Checker {
     client::LocalAccess access;
     std::function<uint64_t()> leads_term;   // 0 unless it leads
     std::function<std::string()> agent_of;  // empty unless it is the agent of a node
+    std::function<bool()> follows;          // another node leads
   };
 
   // Create it before the loop runs, and destroy it after its last run.
@@ -34,6 +35,7 @@ class Checker {
   const Node node_;
   HostNames names_;
   net::Timer timer_;
+  bool has_seen_leader_ = false;
   std::unique_ptr<Shift> as_leader_;
   std::unique_ptr<Shift> as_agent_;
 };

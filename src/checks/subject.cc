@@ -27,6 +27,7 @@ std::optional<Health> verdict_of(Probe& probe, Health result, Health current) {
   probe.failures = failed ? probe.failures + 1 : 0;
   probe.passes = failed ? 0 : probe.passes + 1;
   const Check& check = probe.check;
+  if (std::exchange(probe.doubts_state, false) && failed) return result;
   if (result == current || probe.passes >= check.passes || probe.failures >= check.failures) {
     return result;
   }
@@ -97,6 +98,7 @@ void Subject::define(Leaf& leaf, Check check, size_t holder, uint64_t revision) 
   if (own.probe && own.probe->check == check && own.probe->endpoint == endpoint) return;
   if (own.probe) context_.unschedule(*own.probe);
   own.probe = std::make_unique<Probe>(Probe{std::move(check), endpoint, 0, !context_.is_loading()});
+  own.probe->doubts_state = context_.is_loading() && context_.doubts_loaded_states();
   leaf.since = context_.clock().monotonic();
 }
 
@@ -119,17 +121,21 @@ void Subject::change_state(std::string_view id, const Change& change) {
   const CheckState stored =
       CheckState::of(Check{.kind = Check::Kind::kTtl},
                      exists ? std::optional<std::string_view>(change.value) : std::nullopt);
-  const bool has_output = exists && !stored.output.empty();
+  const bool has_output = exists && !stored.output.empty() && !stored.awaits_verdict();
   leaf.state.reset();
-  if (exists) leaf.state = State{stored.health, has_output, false, false, change.revision};
+  if (exists) {
+    leaf.state = State{stored.health, has_output, stored.output == client::kAwaitsResult,
+                       false,         false,      change.revision};
+  }
   if (!was_critical) leaf.since = context_.clock().monotonic();
   if (id == client::kLastFailureLeaf && change.value == wanted_failure_) wanted_failure_.clear();
 
   if (Probe* probe = leaf.probe()) {
-    if (!probe->wanted.empty() && change.value == probe->wanted) probe->is_new = false;
+    const bool is_own = !probe->wanted.empty() && change.value == probe->wanted;
+    if (is_own) probe->is_new = false;
     probe->wanted.clear();
     // Somebody has reset the state, so the probe runs again at once.
-    if (had_state && !has_output) context_.unschedule(*probe);
+    if (had_state && !has_output && !is_own) context_.unschedule(*probe);
   } else if (leaf.is_critical()) {
     const bool is_news = !was_critical || (has_output && !had_reason);
     const bool is_initial = context_.is_loading() || leaf.check->revision == change.revision;
@@ -154,7 +160,11 @@ void Subject::for_each_unscheduled(FunctionRef<void(Probe&, bool)> visit) {
     if (probe == nullptr || probe->id != 0) continue;
     // The instance may have been replaced while no checker was watching.
     if (leaf.state && leaf.state->revision < leaf.check->revision) leaf.state->is_stale = true;
-    visit(*probe, probe->is_new || !leaf.has_state() || !leaf.state->has_output);
+    const bool has_result = leaf.has_state() && leaf.state->has_output;
+    // A result that has come together with its check was restored, as by a rollback.
+    probe->doubts_state |=
+        probe->is_new && has_result && leaf.state->revision == leaf.check->revision;
+    visit(*probe, probe->is_new || probe->doubts_state || !has_result);
   }
 }
 
@@ -163,6 +173,9 @@ void Subject::count(Probe& probe, const CheckState& result) {
   const std::optional<Health> verdict = verdict_of(probe, result.health, leaf.health());
   const bool is_first = probe.is_new || !leaf.has_state() || !leaf.state->has_output;
   probe.wanted.clear();
+  if (!verdict && leaf.has_state() && leaf.state->awaits_result) {
+    probe.wanted = CheckState{Health::kCritical, client::kAwaitsPasses}.text();
+  }
   if (!verdict || (*verdict == leaf.health() && !is_first)) return;
   probe.wanted = CheckState{*verdict, result.output}.text();
   if (*verdict == Health::kCritical) note_failure(result.output);

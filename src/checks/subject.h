@@ -23,6 +23,8 @@ struct Probe {
   client::Endpoint endpoint;
   uint64_t id = 0;      // 0: it is not scheduled
   bool is_new = false;  // the stored output is not about this definition
+  // Nobody is known to have checked the stored state lately, so the first failure overrides it.
+  bool doubts_state = false;
   uint64_t passes = 0;
   uint64_t failures = 0;
   std::string wanted{};  // the state to write
@@ -35,6 +37,8 @@ class Subject {
     virtual ~Context() = default;
     virtual const Clock& clock() const = 0;
     virtual bool is_loading() const = 0;
+    // Whether the states that are being loaded may be from before an outage.
+    virtual bool doubts_loaded_states() const = 0;
     // Whether this checker probes and deregisters the record.
     virtual bool judges(const client::Record& record) const = 0;
     // Whether it notes failures, and removes the states of former checks.
@@ -79,7 +83,8 @@ class Subject {
 
   struct State {
     client::Health health;
-    bool has_output = false;
+    bool has_output = false;  // of a probe or a report
+    bool awaits_result = false;
     bool is_stale = false;     // it is about an earlier instance or check
     bool was_offered = false;  // for removal, which the store declines if the instance exists
     uint64_t revision = 0;

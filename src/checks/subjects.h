@@ -28,6 +28,8 @@ class Probes {
 struct Duty {
   std::optional<std::string> agent_of{};  // a node; nothing for the leader
   std::string fence_token{};              // of the leader
+  // No other checker has been at work since this process began.
+  bool follows_restart = false;
 };
 
 class Subjects final : private client::Registry::Observer, private Subject::Context {
@@ -64,6 +66,7 @@ class Subjects final : private client::Registry::Observer, private Subject::Cont
 
   const Clock& clock() const override { return clock_; }
   bool is_loading() const override { return restoring_; }
+  bool doubts_loaded_states() const override { return duty_.follows_restart; }
   bool judges(const client::Record& record) const override;
   bool keeps_tidy() const override { return !duty_.agent_of; }
   void unschedule(Probe& probe) override;

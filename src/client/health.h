@@ -23,6 +23,9 @@ inline constexpr std::string_view kMaintenanceLeaf = "_maintenance";
 // value = Unix milliseconds " " output. It stays when the check passes again.
 inline constexpr std::string_view kLastFailureLeaf = "_last_failure";
 inline constexpr size_t kOutputBytesMax = 4096;
+// The outputs of a critical probe that has started over, because its agent was away.
+inline constexpr std::string_view kAwaitsResult = "Waiting for the first result";
+inline constexpr std::string_view kAwaitsPasses = "Waiting for more passing results";
 
 // `name` is the field of a hash, the default_instance_name() of a set's member, or empty.
 std::string subject_of(std::string_view path, std::string_view name);
@@ -41,7 +44,9 @@ struct HealthPath {
 struct CheckState {
   // `stored` is the value of the check's key, if that exists. The result may refer to it.
   static CheckState of(const Check& check, std::optional<std::string_view> stored);
+  static CheckState started_over() { return {Health::kCritical, kAwaitsResult}; }
   std::string text() const;
+  bool awaits_verdict() const { return output == kAwaitsResult || output == kAwaitsPasses; }
 
   Health health = Health::kPassing;
   std::string_view output{};

@@ -97,9 +97,11 @@ Status Node::open_checker() {
   if (!settings) return tl::unexpected(settings.error());
   settings->probes_max = room_for_probes(config_);
   settings->counters = &registry_thread().counters()->probes;
-  checks::Checker::Node node{registry_access(*services_, "checks"),
-                             [&state = services_->state] { return state.leads_term.load(); },
-                             [this] { return consul_ ? consul_->agent_of() : std::string(); }};
+  checks::Checker::Node node{
+      registry_access(*services_, "checks"),
+      [&state = services_->state] { return state.leads_term.load(); },
+      [this] { return consul_ ? consul_->agent_of() : std::string(); },
+      [&state = services_->state] { return state.leader_id != 0 && !state.leader; }};
   checker_ =
       std::make_unique<checks::Checker>(registry_thread().loop(), registry_thread().registry(),
                                         std::move(*settings), std::move(node));

@@ -93,6 +93,24 @@ TEST_F(CheckedRegistry, GivesAnInitialStateItsReason) {
   EXPECT_EQ(writes_for(kCritical), "critical x+_last_failure");
 }
 
+TEST_F(CheckedRegistry, AProbeThatStartsOverNeedsAllItsPasses) {
+  put("s/web/a", instance(R"("tcp":true,"passes":3)"));
+  EXPECT_EQ(writes_for(kPassing), "passing x");
+  writes_for(kCritical);
+  put("s/_health/web/a/1", client::CheckState::started_over().text());
+  EXPECT_EQ(writes_for(kPassing), "critical Waiting for more passing results");
+  EXPECT_EQ(runs_at_once_, (std::map<uint64_t, bool>{{2, true}}));
+  EXPECT_EQ(writes_for(kPassing), "");
+  EXPECT_EQ(writes_for(kPassing), "passing x");
+}
+
+TEST_F(CheckedRegistry, ARestoredResultEndsWithTheFirstFailure) {
+  load("s/_health/web/a/1", "passing x", 5);
+  load("s/web/a", instance(R"("tcp":true,"failures":3)"), 5);
+  subjects_.commit(false);
+  EXPECT_EQ(writes_for(kCritical), "critical x+_last_failure");
+}
+
 TEST_F(CheckedRegistry, RestartsAProbeOnlyIfItsDefinitionChanges) {
   put("s/web/a", instance(R"("http":"/a")"));
   put("s/web/a", instance(R"( "http": "/a" )"));

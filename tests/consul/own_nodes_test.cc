@@ -16,6 +16,7 @@ struct OwnNodes : ::testing::Test, OfflineRegistry {
   void claim(const std::string& name) {
     Edit edit(index);
     agents::draft_claim(edit, index.layout(), {name, "id", "192.0.2.1"});
+    agents::restart_probes_if_failed(edit, index, name);
     run(*agents::plan_heartbeat(edit, index, name));
   }
   void become_agent() {
@@ -47,6 +48,20 @@ TEST_F(OwnNodes, AnInstanceMovesToTheMembersNodeOnceNoSessionNeedsIt) {
     ASSERT_EQ(index.instances_of("db").size(), 1U);
     EXPECT_EQ((*index.instances_of("db").begin())->node, node);
   }
+}
+
+TEST_F(OwnNodes, TheProbesOfAFailedNodeStartOver) {
+  become_agent();
+  ASSERT_TRUE(
+      put(kLocal, kServiceRoute, R"({"Name":"db","Check":{"TCP":"10.0.0.1:1","Interval":"1s"}})"));
+  const client::Record& db = **index.instances_of("db").begin();
+  set(db.key_of("service:db"), "passing connected");
+  claim("own");
+  EXPECT_EQ(index.health_of(db), client::Health::kPassing);
+  run({{}, {client::Request{"DEL", "services/_health/_nodes/own/serfHealth"}}, {}});
+  claim("own");
+  EXPECT_TRUE(agents::is_alive(*index.node("own")));
+  EXPECT_EQ(index.health_of(db), client::Health::kCritical);
 }
 
 TEST_F(OwnNodes, ASessionEndsWithAnAgentThatIsNamedAfterItsAddress) {

@@ -50,6 +50,16 @@ bool fits_node(const consul::registry::Plan& plan, LocalKeys& keys,
   });
 }
 
+// A restart must not bring back the state before such a report.
+bool worsens_health(const consul::registry::Plan& plan, const LocalKeys& keys) {
+  return std::ranges::any_of(plan.commands, [&keys](const client::Request& command) {
+    const auto before = keys.entries().find(command[1]);
+    return command[0] == "SET" && before != keys.entries().end() &&
+           client::CheckState::of({}, command[2]).health >
+               client::CheckState::of({}, before->second.value).health;
+  });
+}
+
 }  // namespace
 
 // A member answers a known path with the wrong method.
@@ -225,10 +235,11 @@ void LocalRequest::update() {
   if (!fits_node(*plan, registrations.keys(), parts_.files.node_meta)) {
     return refuse(400, "The checks of this node need too many bytes; shorten their notes");
   }
+  const bool must_last = reports ? worsens_health(*plan, registrations.keys()) : !keys.empty();
   registrations.run(*plan);
   if (!plan->registered.empty()) registrations.set_token(plan->registered, request_.token);
   for (const std::string& key : keys) written_.insert(record_key_of(key));
-  if (reports || keys.empty()) return confirm_if_published();
+  if (!must_last) return confirm_if_published();
   parts_.registrations.save_soon([weak = weak_from_this()](const Status& saved) {
     const std::shared_ptr<LocalRequest> self = weak.lock();
     if (!self) return;

@@ -47,6 +47,18 @@ Json checks_of(const client::Record& record, client::ByName<std::string>& states
 
 }  // namespace
 
+Json unproven_checks(const client::Record& record, bool is_patient) {
+  Json ids = Json::array();
+  for (const client::RecordCheck& check : record.checks) {
+    const client::CheckState state = check.state();
+    if (check.is_probe && state.awaits_verdict() &&
+        (is_patient || state.output == client::kAwaitsPasses)) {
+      ids.push_back(check.id);
+    }
+  }
+  return ids;
+}
+
 void describe_node(const client::Record& node, Json& body) {
   client::ByName<std::string> states;
   body["Checks"] = checks_of(node, states);

@@ -9,6 +9,9 @@
 
 namespace kvorum::cli::agent {
 
+// The ids of the probes that have had no verdict since the agent began. Unless `is_patient`, only
+// those that have passed so far.
+consul::Json unproven_checks(const client::Record& record, bool is_patient);
 // Sets Checks and States in the body of a heartbeat (frontend/consul/agents/protocol.h).
 void describe_node(const client::Record& node, consul::Json& body);
 // Sets Value and States in the body that publishes an instance, and returns its fingerprint.

@@ -21,6 +21,8 @@ constexpr milliseconds kPauseAfterFailure{250};
 constexpr milliseconds kPauseAfterRefusal{10'000};
 constexpr std::chrono::seconds kSameProblemPause{60};
 constexpr std::chrono::seconds kOtherProblemPause{5};
+// How long the cluster may keep the state of a probe that has no result after a restart.
+constexpr std::chrono::seconds kResultPatience{4};
 constexpr size_t kPublishingMax = 8;
 
 }  // namespace
@@ -79,7 +81,12 @@ std::optional<uint64_t> Publisher::describe(const std::string& key, Json& body) 
           {"ID", client::name_in_path(path.substr(slash + 1))}};
   const client::Record* record = registrations_.keys().registry().string_at(key);
   if (record == nullptr || !record->is_registered || on_left_) return std::nullopt;
+  note_unproven(*record, body);
   return describe_instance(*record, registrations_.state().address, body);
+}
+
+void Publisher::note_unproven(const client::Record& record, Json& body) const {
+  body["Unproven"] = unproven_checks(record, loop_.now() < began_ + kResultPatience);
 }
 
 void Publisher::publish_due() {
@@ -93,6 +100,13 @@ void Publisher::publish_due() {
   }
   if (some_wait) publish_timer_.once(kPauseAfterFailure);
   if (on_left_ && publishing_ == 0) remove_node();
+  if (is_deferred_ && problem_ == "" && has_tried_all()) beat();
+}
+
+// Since the node was deferred. Later changes must not keep the node failed.
+bool Publisher::has_tried_all() const {
+  return std::ranges::none_of(unpublished_,
+                              [this](const std::string& key) { return items_.at(key).is_untried; });
 }
 
 // The agent's login only stands in for a caller's token to remove an instance.
@@ -115,6 +129,7 @@ void Publisher::on_published(const std::string& key, uint64_t changed_at, const 
   publish_timer_.once({});
   Item& item = items_.at(key);
   item.call.reset();
+  if (reply.head.status == 200 || item.withdraws) item.is_untried = false;
   const bool is_current = std::exchange(item.changed_at, ++changes_) == changed_at;
   const bool has_withdrawn = std::exchange(item.withdraws, false);
   if (!is_current) return;
@@ -129,6 +144,7 @@ void Publisher::on_published(const std::string& key, uint64_t changed_at, const 
     item.withdraws = is_refusal && item.wanted && record != nullptr &&
                      record->own_health == client::Health::kCritical;
     const bool tries_own_login = item.withdraws || (!item.wanted && item.refusal.empty());
+    if (is_refusal && !tries_own_login) item.is_untried = false;
     item.retry_at =
         loop_.now() + (is_refusal && !tries_own_login ? kPauseAfterRefusal : kPauseAfterFailure);
     if (is_refusal && std::exchange(item.refusal, reply.body) != reply.body) {
@@ -150,6 +166,7 @@ std::optional<std::string> Publisher::outcome_of(const std::string& key) const {
   if (key == registrations_.keys().node_key()) {
     return node_published_at_ >= node_changed_at_ ? std::optional("") : std::nullopt;
   }
+  if (is_deferred_) return std::nullopt;
   if (!unpublished_.contains(key)) return "";
   const Item& item = items_.at(key);
   return item.retry_at > loop_.now() && item.wanted ? std::optional(item.refusal) : std::nullopt;
@@ -186,10 +203,12 @@ std::string Publisher::heartbeat_body() {
   Json body{{"Node", state.node_name}, {"ID", state.node_id},  {"Address", address},
             {"Digest", digest},        {"IsKnown", has_node_}, {"Insists", settings_.insists}};
   body["FormerAddress"] = claimed_address_;
+  body["Defers"] = !is_deferred_ || !has_tried_all();
   if (!settings_.meta.empty()) body["Meta"] = settings_.meta;
   LocalKeys& keys = registrations_.keys();
   if (const client::Record* node = keys.registry().string_at(keys.node_key())) {
     describe_node(*node, body);
+    note_unproven(*node, body);
   }
   beat_began_at_ = changes_;
   return consul::text_of(body);
@@ -212,9 +231,16 @@ void Publisher::on_beaten(const Reply& reply) {
   take_node(fields);
   report("");
   if (fields.flag("IsWhole")) {
-    node_published_at_ = beat_began_at_;
+    if (!fields.flag("IsDeferred")) node_published_at_ = beat_began_at_;
     compare(fields.find("Instances"));
   }
+  if (fields.flag("IsDeferred") && !is_deferred_) {
+    for (const std::string& key : unpublished_) {
+      items_.at(key).is_untried = true;
+      items_.at(key).retry_at = {};
+    }
+  }
+  is_deferred_ = fields.flag("IsDeferred");
   const bool has_news = node_changed_at_ > beat_began_at_;
   beat_timer_.once(has_news ? milliseconds(0) : consul::agents::kHeartbeatPeriod);
   on_progress();

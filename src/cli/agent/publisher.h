@@ -45,6 +45,7 @@ class Publisher {
     std::optional<uint64_t> wanted;  // the fingerprint; nothing if it is to be removed
     bool is_published = false;
     bool withdraws = false;   // its next request removes it, although it is wanted
+    bool is_untried = false;  // the cluster has not answered for it since the node was deferred
     uint64_t changed_at = 0;  // in `changes_`
     Monotonic retry_at{0};
     std::string refusal{};
@@ -54,7 +55,9 @@ class Publisher {
   void note_change(const std::string& key);
   void note_change_of_all();
   std::optional<uint64_t> describe(const std::string& key, consul::Json& body);
+  void note_unproven(const client::Record& record, consul::Json& body) const;
   void publish_due();
+  bool has_tried_all() const;
   void publish(const std::string& key, Item& item);
   void on_published(const std::string& key, uint64_t changed_at, const Reply& reply);
   void beat();
@@ -78,6 +81,9 @@ class Publisher {
   uint64_t beat_began_at_ = 0;  // in `changes_`
   uint64_t node_published_at_ = 0;
   bool has_node_ = false;
+  // The node had failed, and the cluster leaves it so until the instances are published.
+  bool is_deferred_ = false;
+  const Monotonic began_ = SystemClock().monotonic();
   std::string claimed_address_;  // by this process
   std::optional<Monotonic> twin_since_;
   std::optional<std::string> problem_;  // of the last heartbeat; empty if it has worked

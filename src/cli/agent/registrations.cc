@@ -1,8 +1,10 @@
 #include "cli/agent/registrations.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/logger.h"
+#include "base/parse_number.h"
 
 namespace kvorum::cli::agent {
 
@@ -11,8 +13,15 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kSaveOfChange{500};
-// Reports that only renew a TTL are saved this late. So a TTL gets as much more after a restart.
-constexpr milliseconds kSaveOfRenewal{5000};
+constexpr milliseconds kSavePauseMax{5000};
+
+// Between two saves for reports that only renew a TTL. A crash shortens the TTL by what is unsaved.
+milliseconds save_pause_for(const client::Request& command) {
+  constexpr int kSavesPerTtl = 10;
+  const auto ttl_ms = command.size() > 3 ? parse_number<uint32_t>(command.back()) : std::nullopt;
+  if (!ttl_ms) return kSavePauseMax;
+  return std::clamp(milliseconds(*ttl_ms / kSavesPerTtl), kSaveOfChange, kSavePauseMax);
+}
 
 }  // namespace
 
@@ -31,13 +40,26 @@ Registrations::Registrations(net::EventLoop& loop, const checks::Settings& setti
   client::ByName<LocalKeys::Entry> entries;
   const auto wall_ms = static_cast<int64_t>(clock_.wall_ms());
   for (auto& [key, saved] : std::exchange(state_.keys, {})) {
-    const milliseconds left =
-        milliseconds(static_cast<int64_t>(saved.deadline) - wall_ms) + kSaveOfRenewal;
+    const milliseconds left(static_cast<int64_t>(saved.deadline) - wall_ms);
     if (saved.deadline != 0 && left.count() <= 0) continue;
     entries[key] = {std::move(saved.value),
                     saved.deadline == 0 ? Monotonic::max() : clock_.monotonic() + left};
   }
   build(state_.node_name, entries);
+  restart_probes();
+}
+
+// The results of the last run say nothing about the services now.
+void Registrations::restart_probes() {
+  std::vector<std::string> states;
+  for (const client::Record* record : keys().registry().under(LocalKeys::kPrefix)) {
+    for (const client::RecordCheck& check : record->checks) {
+      if (check.is_probe) states.push_back(record->key_of(check.leaf));
+    }
+  }
+  for (const std::string& key : states)
+    keys().set(key, {client::CheckState::started_over().text()});
+  commit();
 }
 
 void Registrations::build(const std::string& node,
@@ -77,7 +99,12 @@ void Registrations::rename(const std::string& node) {
 
 void Registrations::run(const consul::registry::Plan& plan) {
   keys().run(plan, loop_.now());
-  if (!plan.commands.empty()) save_within(kSaveOfRenewal);
+  const auto since_saved = std::chrono::duration_cast<milliseconds>(loop_.now() - saved_at_);
+  for (const auto* commands : {&plan.commands, &plan.restarts}) {
+    for (const client::Request& command : *commands) {
+      save_within(std::max(save_pause_for(command) - since_saved, milliseconds(0)));
+    }
+  }
   commit();
 }
 
@@ -149,7 +176,8 @@ Status Registrations::save() {
 void Registrations::on_save_due() {
   save_at_ = Monotonic::max();
   const Status saved = save();
-  if (!saved) save_within(kSaveOfRenewal);
+  saved_at_ = loop_.now();
+  if (!saved) save_within(kSavePauseMax);
   if (!std::exchange(has_failed_to_save_, !saved) && !saved) {
     log_warning("a restart would lose registrations: {}", saved.error().message);
   }

@@ -61,6 +61,7 @@ class Registrations {
   };
 
   void build(const std::string& node, const client::ByName<LocalKeys::Entry>& entries);
+  void restart_probes();
   void commit();
   void save_within(std::chrono::milliseconds delay);
   void on_save_due();
@@ -76,6 +77,7 @@ class Registrations {
   std::set<std::string> changed_;  // since the last commit
   std::vector<Saved> saving_;
   Monotonic save_at_ = Monotonic::max();
+  Monotonic saved_at_{0};
   bool has_failed_to_save_ = false;
   net::Timer save_timer_;
   net::Timer wake_timer_;

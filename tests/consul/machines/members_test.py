@@ -84,6 +84,28 @@ class Members(Case):
         stays(lambda: api.passing("web"), sorted([leader.name, other.name]), 2)
 
 
+class Restarts(Case):
+    arguments = [*PATIENT, *LOCAL_CHECKS]
+
+    def test_a_member_does_not_rely_on_the_results_of_its_last_run(self):
+        leader, machine = self.center.leader(), self.center.followers()[0]
+        api, page = Api(leader), self.enterContext(web_server(machine))
+        heartbeat = f"services/_health/_nodes/{machine.name}/serfHealth"
+        Api(machine).register("web", Check={**OWN_PAGE, "FailuresBeforeCritical": 1000})
+        for has_failed in (False, True):
+            page.health = 200
+            harness.wait_for_value(lambda: api.passing("web"), [machine.name])
+            machine.crash()
+            page.health = 500
+            if has_failed:
+                redis(leader, "DEL", heartbeat)
+            self.center.boot(machine)
+            self.center.wait_alive(machine)
+            if has_failed:
+                self.assertEqual(api.passing("web"), [])
+            harness.wait_for_value(lambda: api.passing("web"), [])
+
+
 class EqualHostNames(Case):
     names = ("debian",) * 3
 

@@ -26,7 +26,8 @@ uint64_t fingerprint_of_record(const Record& record) {
 }
 
 // Replaces the checks of the draft with those that an agent reports.
-void take_checks(const Json* checks, const Fields& body, registry::Draft& draft) {
+void take_checks(const Json* checks, const Fields& body, const client::RegistryNode* node,
+                 registry::Draft& draft) {
   draft.checks.clear();
   const Json* states = body.find("States");
   if (checks == nullptr) return;
@@ -40,6 +41,13 @@ void take_checks(const Json* checks, const Fields& body, registry::Draft& draft)
     }
     draft.checks[id.get<std::string>()] = {id.get<std::string>(), "", (*state)->get<std::string>(),
                                            check.get<Json::object_t>()};
+  }
+  if (node == nullptr || !is_alive(*node) || draft.origin == nullptr) return;
+  for (const std::string& id : body.texts("Unproven")) {
+    const auto check = draft.checks.find(id);
+    const client::RecordCheck* before = draft.origin->check(id);
+    if (check != draft.checks.end() && before != nullptr)
+      check->second.state = before->state().text();
   }
 }
 
@@ -147,12 +155,17 @@ void AgentPart::heartbeat(Exchange& exchange) const {
   }
   registry::Edit edit(registry_);
   registry::Draft& draft = edit.draft(layout_.node_key(claim.name));
-  take_checks(fields.find("Checks"), fields, draft);
+  take_checks(fields.find("Checks"), fields, node, draft);
   draft.stored.clear();
   if (const Json* meta = fields.find("Meta")) draft.stored["meta"] = *meta;
   draft_claim(edit, layout_, claim);
   if (body.is_refused()) return;
-  Result<registry::Plan> plan = plan_heartbeat(edit, registry_, claim.name);
+  Json reply = heartbeat_reply(claim.name, digest);
+  const bool is_deferred = fields.flag("Defers") && node != nullptr && node->has_agent() &&
+                           !is_alive(*node) && reply.contains("Instances");
+  if (is_deferred) reply["IsDeferred"] = true;
+  Result<registry::Plan> plan =
+      is_deferred ? edit.finish() : plan_heartbeat(edit, registry_, claim.name);
   // The node's sessions must not end because its checks do not fit.
   if (!plan && node != nullptr && is_alive(*node)) {
     return exchange.call(
@@ -162,9 +175,7 @@ void AgentPart::heartbeat(Exchange& exchange) const {
   if (!plan) return exchange.refuse(400, plan.error().message);
   // The registry may be in the middle of a transaction when the plan is done.
   registry::run_plan(exchange, layout_, std::move(*plan),
-                     [&exchange, reply = text_of(heartbeat_reply(claim.name, digest))] {
-                       exchange.reply_json(reply);
-                     });
+                     [&exchange, text = text_of(reply)] { exchange.reply_json(text); });
 }
 
 // A node must not fail because this member's copy loads or lags.
@@ -220,7 +231,8 @@ void AgentPart::publish(Exchange& exchange) const {
     registry::Draft& draft = edit.draft(key);
     draft.stored = value->get<Json::object_t>();
     draft.stored.erase("checks");
-    take_checks(value->contains("checks") ? &value->at("checks") : nullptr, fields, draft);
+    take_checks(value->contains("checks") ? &value->at("checks") : nullptr, fields,
+                registry_.node(names[2]), draft);
   } else if (const Record* record = registry_.string_at(key); record && record->is_of_agent) {
     edit.remove(*record);
   }

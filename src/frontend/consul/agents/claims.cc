@@ -79,12 +79,29 @@ registry::Draft& draft_claim(registry::Edit& edit, const client::RegistryLayout&
   return draft;
 }
 
+void restart_probes_if_failed(registry::Edit& edit, const client::Registry& registry,
+                              std::string_view node) {
+  const client::RegistryNode* found = registry.node(node);
+  if (found == nullptr || is_alive(*found)) return;
+  const auto restart = [&edit](const client::Record& record) {
+    if (!record.is_of_agent) return;
+    for (const client::RecordCheck& check : record.checks) {
+      if (!check.is_probe) continue;
+      edit.set_state(record, check.leaf, client::CheckState::started_over().text(), 0);
+    }
+  };
+  if (found->record != nullptr) restart(*found->record);
+  for (const auto& [id, instance] : found->instances) restart(*instance);
+}
+
 Result<registry::Plan> plan_heartbeat(registry::Edit& edit, const client::Registry& registry,
                                       std::string_view node) {
   Result<registry::Plan> plan = edit.finish();
   if (!plan) return plan;
   const std::string key = heartbeat_key(registry.layout(), node);
-  if (registry.state_at(key) != nullptr) {
+  if (const client::StoredState* alive = registry.state_at(key)) {
+    // The copy may lag, and only a plan that knows of the failure may revive the node.
+    plan->expected[key] = alive->value;
     plan->renewal = renewal_of(registry.layout(), node);
     plan->outlasts_renewal = !plan->commands.empty();
   }

@@ -37,6 +37,9 @@ std::optional<std::string> free_name_for(const client::Registry& registry, Claim
 // Writes the claim into a draft of its node, and keeps the other members and checks.
 registry::Draft& draft_claim(registry::Edit& edit, const client::RegistryLayout& layout,
                              const Claim& claim);
+// If the node has failed, its probes start over. So its heartbeat brings back no old result.
+void restart_probes_if_failed(registry::Edit& edit, const client::Registry& registry,
+                              std::string_view node);
 // Finishes the edit. The plan also renews the node's kAgentCheck.
 Result<registry::Plan> plan_heartbeat(registry::Edit& edit, const client::Registry& registry,
                                       std::string_view node);

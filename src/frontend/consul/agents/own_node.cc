@@ -96,6 +96,10 @@ void OwnNode::beat() {
   claim.name = last_name_ = name();
   registry::Edit edit(context_.registry);
   if (!claim.name.empty()) draft_claim(edit, layout, claim);
+  // Without these networks, no probe would ever replace the state.
+  if (!context_.config.services.check_networks.empty()) {
+    restart_probes_if_failed(edit, context_.registry, claim.name);
+  }
   Result<registry::Plan> plan = claim.name.empty()
                                     ? fail("other machines have its name; set consul.agent_name")
                                     : plan_heartbeat(edit, context_.registry, claim.name);

@@ -1,9 +1,9 @@
 // What `kvorum agent` asks of a member, beyond Consul's API. All are PUT, with a token. Any thread.
-//
 //   rights    [path...] -> [0 | kMayRead | kMayWrite | both...]
-//   heartbeat {Node, ID, Address, FormerAddress, Insists, IsKnown, Meta, Checks, States, Digest}
-//             -> {Node, Datacenter, IsWhole, Instances?: [{Service, ID, Fingerprint}...]}
-//   publish   {Node, Service, ID, Value?, States} -> true
+//   heartbeat {Node, ID, Address, FormerAddress, Insists, IsKnown, Meta, Checks, States, Unproven,
+//              Digest, Defers} -> {Node, Datacenter, IsWhole, IsDeferred?, Instances?: [
+//              {Service, ID, Fingerprint}...]}
+//   publish   {Node, Service, ID, Value?, States, Unproven} -> true
 //   dns?options=&bytes=[&tcp]  the bytes of a query -> those of its reply
 #pragma once
 
@@ -19,9 +19,10 @@ namespace kvorum::consul::agents {
 // A path is a key without services.prefix.
 inline constexpr std::string_view kRightsPath = "/v1/kvorum/agent/rights";
 // Instances are only listed if the digest is not theirs. Without IsWhole, the node was only
-// renewed.
+// renewed. With Defers, a node that has failed stays failed if its instances differ.
 inline constexpr std::string_view kHeartbeatPath = "/v1/kvorum/agent/heartbeat";
-// An agent publishes each check as one that it reports, so no member runs it.
+// An agent publishes each check as one that it reports, so no member runs it. The checks whose
+// ids are in Unproven keep their states, unless their node has failed.
 inline constexpr std::string_view kPublishPath = "/v1/kvorum/agent/publish";
 inline constexpr std::string_view kDnsPath = "/v1/kvorum/agent/dns";
 
