@@ -1,10 +1,13 @@
 """`kvorum watch --template`: --once, SIGHUP, loops, and who may read the file."""
 
+import concurrent.futures
+import itertools
 import json
 import os
 import signal
 import struct
 import subprocess
+import threading
 import unittest
 
 from tests.cli.watch_case import WAIT_SECONDS, WatchCase
@@ -101,18 +104,92 @@ class Rendering(RenderCase):
             self.call("SET", f"conf/_nodes/{name}", node)
             self.call("SET", f"conf/_health/_nodes/{name}/serfHealth", "passing")
         self.call("SET", "conf/web/b", "h:2")
-        template = "{{#healthy web}}{{id}}{{#node}} on {{node}}{{/node}};{{/healthy web}}"
+        template = "<{{#healthy web}}{{id}}{{#node}} on {{node}}{{/node}};{{/healthy web}}>"
         flags = ("--services-prefix", "conf/")
         self.render(template, *flags)
-        self.wait_for("conf", "a/1 on m;a/1 on n;b;")
+        self.wait_for("conf", "<a/1 on m;a/1 on n;b;>")
         self.call("DEL", "conf/_health/_nodes/m/serfHealth")
-        self.wait_for("conf", "a/1 on n;b;")
+        self.wait_for("conf", "<a/1 on n;b;>")
         self.call("SET", "conf/_health/_nodes/n/_maintenance", "")
-        self.wait_for("conf", "b;")
+        self.wait_for("conf", "<b;>")
         own = ("~conf/web/*", "~conf/_health/web/*")
         for rules in (own, (*own, "~conf/_nodes/*")):
             self.call("ACL", "SETUSER", "few", "reset", "on", "nopass", "&*", "+@all", *rules)
-            self.assertEqual(self.once(template, *flags, "--user", "few"), "a/1 on m;a/1 on n;b;")
+            errors = self.once(template, *flags, "--user", "few", status=1)
+            self.assertIn("may not read 'conf/_health/_nodes/m/serfHealth'", errors)
+            self.assertEqual(self.read("conf"), "<b;>")
+
+    def register_on(self, node):
+        value = {"consul": {}, "checks": [{"id": "serfHealth", "ttl_ms": 9000}]}
+        self.call(
+            *("MSET", f"services/api/a@{node}", '{"host":"h","port":1,"consul":{}}'),
+            *(f"services/_nodes/{node}", json.dumps(value)),
+            *(f"services/_health/_nodes/{node}/serfHealth", "passing"),
+        )
+
+    def test_healthy_instances_do_not_depend_on_the_pattern(self):
+        (self.folder / "template").write_text("<{{#healthy api}}{{node}};{{/healthy api}}>")
+        patterns = ("services/*api*", "services/api/*", "services/*", "conf/*", "/services/*", "*")
+        for number, pattern in enumerate(patterns):
+            self.watch(pattern, "--template", "template", "--to", str(number))
+
+        def all_show(text):
+            for number in range(len(patterns)):
+                self.wait_for(str(number), text)
+
+        all_show("<>")
+        for node in "lmn":
+            self.register_on(node)
+        all_show("<l;m;n;>")
+        self.call("PEXPIRE", "services/_health/_nodes/l/serfHealth", 1)
+        all_show("<m;n;>")
+        self.call("SET", "services/_health/_nodes/m/_maintenance", "")
+        all_show("<n;>")
+        self.call("SET", "services/_health/api/a@n/_maintenance", "")
+        all_show("<>")
+
+    def test_other_tags_see_only_the_pattern(self):
+        self.register_on("m")
+        self.call("SET", "services/web/a", "h:2")
+        template = "{{#services/*}}{{name}};{{/services/*}}{{#healthy api}}{{node}}{{/healthy api}}"
+        for flags in ((), ("--lenient",)):
+            self.assertEqual(self.once(template, *flags, pattern="services/web/*"), "web/a;m")
+
+    def test_a_transaction_stays_whole_across_the_pattern_and_the_registry(self):
+        def write():
+            with self.server.client() as client:
+                for number in itertools.takewhile(lambda _: not done.is_set(), itertools.count(2)):
+                    client.call("MSET", "conf/port", number, "services/api/a", f"h:{number}")
+
+        self.call("MSET", "conf/port", 1, "services/api/a", "h:1")
+        done = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writer = pool.submit(write)
+            try:
+                for _ in range(10):
+                    text = self.once("{{conf/port}}={{#healthy api}}{{port}}{{/healthy api}}")
+                    self.assertRegex(text, r"^(\d+)=\1$")
+            finally:
+                done.set()
+            writer.result()
+
+    def test_a_node_that_cannot_be_read_stops_a_running_watch_from_rendering(self):
+        self.call("ACL", "SETUSER", "api", "on", "nopass", "~services/*api*", "+@all")
+        self.call("SET", "services/api/b", "h:2")
+        self.render("{{#healthy api}}{{name}};{{/healthy api}}", "--user", "api")
+        self.wait_for("conf", "b;")
+        self.register_on("m")
+        self.wait_for("err", "may not read 'services/_health/_nodes/m/serfHealth'")
+        self.assertEqual(self.read("conf"), "b;")
+
+    def test_the_common_node_has_the_clusters_name_for_it(self):
+        self.nodes = [self.enterContext(harness.running("kvorum", "--consul.node-name", "hub"))]
+        call = self.enterContext(self.nodes[0].client()).call
+        call("SET", "services/api/a", '{"host":"h","port":1,"consul":{}}')
+        template = "{{#healthy api}}{{node}}{{/healthy api}}"
+        self.assertEqual(self.once(template), "hub")
+        call("MSET", "services/_nodes/hub", "{}", "services/_health/_nodes/hub/_maintenance", "")
+        self.assertEqual(self.once(template), "")
 
     def test_labels_and_weights_suit_load_balancers(self):
         idle = json.dumps({"host": "h", "port": 2, "weight": 0})
@@ -124,7 +201,6 @@ class Rendering(RenderCase):
         self.call("SET", "services/web/a", "h:1")
         template = "{{#healthy web}}{{host}}{{/healthy web}}"
         self.assertEqual(self.once(template, pattern="services/*web*"), "h")
-        self.assertIn("'services/*'", self.once(template, pattern="services/web/*", status=2))
         self.call("ACL", "SETUSER", "web", "on", "nopass", "~services/web/*", "+@all")
         errors = self.once(template, "--user", "web", pattern="services/*", status=1)
         self.assertIn("may not read 'services/_health/web/'", errors)

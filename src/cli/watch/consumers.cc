@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <set>
 #include <utility>
 
 #include "base/file_text.h"
@@ -26,32 +27,43 @@ class Consumer : public Watcher {
 
   Status begin(Feed& feed) final {
     whole_ = wants_to_read_ = unconfirmed_ = false;
-    Result<KeyValues> values = feed.read(client::fetch_all(options_.pattern));
+    Result<KeyValues> values = feed.read(options_.pattern, further_patterns());
     if (!values) return tl::unexpected(values.error());
+    if (!services().empty()) {
+      const auto common_node = feed.option("consul.node_name");
+      if (!common_node) return tl::unexpected(common_node.error());
+      values->common_node = common_node->value_or(values->common_node);
+    }
     // FETCHALL leaves out what the user may not read, as if it did not exist.
     std::vector<std::string> missing = has_read_ ? std::vector<std::string>() : expected(*values);
     for (const auto& [key, value] : values_.keys) {
       if (!values->keys.contains(key)) missing.push_back(key);
     }
+    std::set<std::string> unseen = unseen_names(*values);
+    missing.insert(missing.end(), unseen.begin(), unseen.end());
     if (options_.lenient) missing.clear();
     if (Status allowed = feed.check_readable(missing); !allowed) return allowed;
-    const Result<bool> hidden =
-        feed.is_denied(HealthyInstances(*values, options_.services_prefix).silent_node_keys());
-    if (!hidden) return tl::unexpected(hidden.error());
-    values->hides_node_states = *hidden;
+    readable_ = std::move(unseen);
     values_ = std::move(*values);
     has_read_ = unconfirmed_ = true;
     outdated_ = false;
-    if (options_.once) deliver_now();
+    if (options_.once && !values_.exact_at) deliver_now();
     return ok();
   }
 
   Status take(Feed& feed, const client::Event& event) final {
-    if (std::exchange(unconfirmed_, false)) deliver_now();
+    if (!values_.exact_at && std::exchange(unconfirmed_, false)) deliver_now();
     if (!feed.subscribed() || event.kind == client::Event::Kind::kLost) {
       return Watcher::take(feed, event);
     }
     whole_ = event.kind == client::Event::Kind::kSync;
+    if (whole_ && values_.exact_at) {
+      whole_ = EventId::parse(event.id) >= values_.exact_at;
+      if (!whole_) return ok();
+      values_.exact_at.reset();
+      unconfirmed_ = false;
+      deliver_at_ = now();
+    }
     const KeyValues::Effect effect = whole_ ? KeyValues::Effect::kNone : values_.apply(event);
     if (effect == KeyValues::Effect::kNone) return ok();
     outdated_ |= effect == KeyValues::Effect::kUnknown;
@@ -64,7 +76,7 @@ class Consumer : public Watcher {
 
   void maintain() override {
     if (now() < Consumer::due()) return;
-    if (!outdated_) return deliver_now();
+    if (!outdated_ && std::ranges::includes(readable_, unseen_names(values_))) return deliver_now();
     wants_to_read_ = true;
     deliver_at_ = latest_ = kNever;
   }
@@ -74,6 +86,8 @@ class Consumer : public Watcher {
   virtual void deliver(const KeyValues& values) = 0;
   // Names that are missing from the first copy, and that the user must be allowed to read.
   virtual std::vector<std::string> expected(const KeyValues& values) const = 0;
+  // The copy also has the keys that decide which of their instances are healthy.
+  virtual std::set<std::string> services() const { return {}; }
 
   const WatchOptions& options() const { return options_; }
   // Reads, checks and delivers the keys as at the start.
@@ -87,6 +101,27 @@ class Consumer : public Watcher {
   }
 
  private:
+  std::vector<std::string> further_patterns() const {
+    const LiteralPrefix fixed = literal_prefix(options_.pattern);
+    std::set<std::string> patterns;
+    for (const std::string& service : services()) {
+      for (const std::string& prefix :
+           HealthyInstances::prefixes_for(service, options_.services_prefix)) {
+        if (fixed.is_prefix() && prefix.starts_with(fixed.text)) continue;
+        patterns.insert(client::prefix_pattern(prefix));
+      }
+    }
+    return {patterns.begin(), patterns.end()};
+  }
+
+  std::set<std::string> unseen_names(const KeyValues& values) const {
+    std::set<std::string> names;
+    if (options_.lenient || services().empty()) return names;
+    HealthyInstances instances(values, options_.services_prefix);
+    for (const std::string& service : services()) names.merge(instances.unseen_names(service));
+    return names;
+  }
+
   void deliver_now() {
     deliver_at_ = latest_ = kNever;
     deliver(values_);
@@ -94,6 +129,7 @@ class Consumer : public Watcher {
 
   const WatchOptions& options_;
   KeyValues values_;
+  std::set<std::string> readable_;  // the unseen names that were checked with the last read
   bool has_read_ = false;
   bool whole_ = false;     // the copy is not in the middle of a transaction
   bool outdated_ = false;  // an event did not tell the new value
@@ -110,10 +146,11 @@ Result<Template> load_template(const WatchOptions& options) {
   if (!source) return tl::unexpected(source.error());
   if (!*source) return fail("the template {} does not exist", options.template_file);
   if (is_utf16(**source)) return fail("{} is UTF-16; save it as UTF-8", options.template_file);
-  Result<Template> parsed = options.lenient
-                                ? Template::parse_leniently(**source, options.services_prefix)
-                                : Template::parse(without_byte_order_mark(**source),
-                                                  options.pattern, options.services_prefix);
+  Result<Template> parsed =
+      options.lenient
+          ? Template::parse_leniently(**source, options.pattern, options.services_prefix)
+          : Template::parse(without_byte_order_mark(**source), options.pattern,
+                            options.services_prefix);
   if (!parsed) return fail("{}:{}", options.template_file, parsed.error().message);
   for (const std::string& warning : parsed->warnings()) {
     report(fmt::format("{}:{}", options.template_file, warning));
@@ -175,10 +212,12 @@ class FileWatcher final : public Consumer {
     for (const std::string& prefix : template_.prefixes()) {
       const auto first = values.keys.lower_bound(prefix);
       if (first != values.keys.end() && first->first.starts_with(prefix)) continue;
-      names.push_back(std::max(prefix, fixed));
+      names.push_back(fixed.starts_with(prefix) ? fixed : prefix);
     }
     return names;
   }
+
+  std::set<std::string> services() const override { return template_.services(); }
 
   void update() {
     retry_at_ = kNever;

@@ -26,6 +26,35 @@ Result<KeyValues> Feed::read(const Request& fetch) {
   return follower_.take_all(*reply).map(KeyValues::of);
 }
 
+Result<KeyValues> Feed::read_each(const std::vector<std::string>& patterns) {
+  KeyValues all;
+  for (const std::string& pattern : patterns) {
+    Result<KeyValues> part = read(client::fetch_all(pattern));
+    if (!part) return part;
+    if (all.id.empty()) all.id = part->id;
+    all.exact_at = EventId::parse(part->id);
+    all.keys.merge(part->keys);
+  }
+  return all;
+}
+
+// No command reads several patterns at once. So the further keys are read before and after the
+// others. If they have changed in between, the watch repeats those changes.
+Result<KeyValues> Feed::read(const std::string& pattern, const std::vector<std::string>& further) {
+  const Result<KeyValues> before = read_each(further);
+  if (!before) return before;
+  Result<KeyValues> values = read(client::fetch_all(pattern));
+  if (!values) return values;
+  Result<KeyValues> after = before->id == values->id ? before : read_each(further);
+  if (!after) return after;
+  if (after->keys != before->keys) values->exact_at = after->exact_at;
+  values->keys.merge(after->keys);
+  std::vector<std::string> patterns = further;
+  patterns.push_back(pattern);
+  follower_ = client::Follower(std::move(patterns), values->exact_at ? before->id : values->id);
+  return values;
+}
+
 Status Feed::check_readable(const std::vector<std::string>& keys) {
   constexpr size_t kKeysPerRequest = 1000;
   for (size_t at = 0, count = kKeysPerRequest; at < keys.size();) {
@@ -49,13 +78,11 @@ Status Feed::check_readable(const std::vector<std::string>& keys) {
   return ok();
 }
 
-Result<bool> Feed::is_denied(const std::vector<std::string>& keys) {
-  if (keys.empty()) return false;
-  Request request{"FETCH"};
-  request.insert(request.end(), keys.begin(), keys.end());
-  const auto reply = client_.call(request);
-  if (!reply && reply.error().kind != client::ErrorKind::kDenied) return failed(reply.error());
-  return !reply && reply.error().denies_key();
+Result<std::optional<std::string>> Feed::option(const std::string& name) {
+  const auto reply = client_.call({"CONFIG", "GET", name});
+  if (!reply && !reply.error().is_reply()) return failed(reply.error());
+  if (!reply || reply->elements.size() != 2) return std::nullopt;
+  return reply->elements[1].text;
 }
 
 Status Feed::subscribe() {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cli/client_options.h"
 #include "cli/watch/key_values.h"
@@ -18,14 +19,16 @@ class Feed {
   Feed(client::Remote remote, client::Follower follower)
       : client_(std::move(remote)), follower_(std::move(follower)) {}
 
-  // These four only while not subscribed. An error reply is a failure. The next subscription
+  // These five only while not subscribed. An error reply is a failure. The next subscription
   // begins after what read() returns.
   Result<resp::Value> call(const Request& request);
   Result<KeyValues> read(const Request& fetch);
+  // The next subscription follows the pattern and the further patterns.
+  Result<KeyValues> read(const std::string& pattern, const std::vector<std::string>& further);
   // Fails if the user may not read one of these keys.
   Status check_readable(const std::vector<std::string>& keys);
-  // Whether the user certainly may not read one of these few keys.
-  Result<bool> is_denied(const std::vector<std::string>& keys);
+  // Nothing if the user may not read options.
+  Result<std::optional<std::string>> option(const std::string& name);
 
   Status subscribe();
   // Discards the messages that were not taken yet.
@@ -45,6 +48,8 @@ class Feed {
   bool recover(const Error& error);
 
  private:
+  // The id is that of the first read.
+  Result<KeyValues> read_each(const std::vector<std::string>& patterns);
   tl::unexpected<Error> failed(const client::Error& error);
 
   client::Remote client_;

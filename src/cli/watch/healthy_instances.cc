@@ -4,14 +4,21 @@
 
 namespace kvorum::cli {
 
-// The default of consul.node_name. A watch need not have the permission to read options.
-constexpr const char* kCommonNode = "kvorum";
-
 HealthyInstances::HealthyInstances(const KeyValues& values, const std::string& prefix)
-    : values_(values), reader_({prefix, InstanceRule::kAuto, kCommonNode}) {
+    : values_(values), reader_({prefix, InstanceRule::kAuto, values.common_node}) {
   keep_strings(reader_.node_states_prefix());
   keep_strings(reader_.nodes_prefix());
-  if (values.hides_node_states) reader_.forget_silent_nodes();
+}
+
+std::vector<std::string> HealthyInstances::prefixes_for(const std::string& service,
+                                                        const std::string& prefix) {
+  const client::RegistryReader reader({prefix});
+  std::vector<std::string> all{reader.nodes_prefix(), reader.node_states_prefix()};
+  for (const std::string& each : reader.model().prefixes()) {
+    all.push_back(each + service);
+    all.push_back(each + client::HealthPath{service, ""}.text());
+  }
+  return all;
 }
 
 void HealthyInstances::keep_strings(const std::string& prefix) {
@@ -23,16 +30,44 @@ void HealthyInstances::keep_strings(const std::string& prefix) {
 
 std::vector<HealthyInstance> HealthyInstances::of(const std::string& service) {
   std::vector<HealthyInstance> instances;
+  for (HealthyInstance& instance : all_of(service)) {
+    client::InstanceDetails& details = instance.judged.details;
+    if (instance.judged.health == client::Health::kWarning) {
+      details.weight = details.warning_weight.value_or(details.weight);
+    }
+    if (instance.judged.health == client::Health::kCritical || details.weight == 0) continue;
+    instances.push_back(std::move(instance));
+  }
+  return instances;
+}
+
+std::set<std::string> HealthyInstances::unseen_names(const std::string& service) {
+  const client::RegistryLayout& layout = reader_.model().layout();
+  std::set<std::string> names;
+  const auto has_under = [this](const std::string& prefix) {
+    const auto first = values_.keys.lower_bound(prefix);
+    return first != values_.keys.end() && first->first.starts_with(prefix);
+  };
+  for (const HealthyInstance& instance : all_of(service)) {
+    for (const std::string& prefix : reader_.model().prefixes()) {
+      const std::string states = prefix + client::HealthPath{service, ""}.text();
+      if (instance.key.starts_with(prefix) && !has_under(states)) names.insert(states);
+    }
+    if (instance.judged.node.empty()) continue;
+    const std::string node = layout.node_key(instance.judged.node);
+    const std::string states = client::state_key(node, layout.prefix.size(), "");
+    if (!values_.keys.contains(node)) names.insert(node);
+    if (!has_under(states)) names.insert(states + std::string(client::kAgentCheck));
+  }
+  return names;
+}
+
+std::vector<HealthyInstance> HealthyInstances::all_of(const std::string& service) {
+  std::vector<HealthyInstance> instances;
   const auto add = [&](const std::string& key, std::optional<std::string> element,
                        const std::string& value, bool is_member) {
     auto judged = reader_.judge({key, std::move(element)}, value, is_member);
-    if (!judged || judged->service != service) return;
-    client::InstanceDetails& details = judged->details;
-    if (judged->health == client::Health::kWarning) {
-      details.weight = details.warning_weight.value_or(details.weight);
-    }
-    if (judged->health == client::Health::kCritical || details.weight == 0) return;
-    instances.push_back({key, value, std::move(*judged)});
+    if (judged && judged->service == service) instances.push_back({key, value, std::move(*judged)});
   };
   for (const std::string& prefix : reader_.model().prefixes()) {
     keep_strings(fmt::format("{}{}{}/", prefix, client::kHealthFolder, service));

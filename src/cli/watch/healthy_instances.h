@@ -1,6 +1,7 @@
 // HealthyInstances: the service registry within a copy of keys, for templates. No I/O.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,10 +23,16 @@ class HealthyInstances {
 
   // The instances of a service that take traffic.
   std::vector<HealthyInstance> of(const std::string& service);
-  // If the user may not read these, set KeyValues::hides_node_states.
-  std::vector<std::string> silent_node_keys() const { return reader_.silent_node_keys(); }
+  // Names that the copy lacks, and that decide the health of the service's instances. The result of
+  // of() is right only if the user may read them.
+  std::set<std::string> unseen_names(const std::string& service);
+
+  // The prefixes of all keys that these functions use for the service.
+  static std::vector<std::string> prefixes_for(const std::string& service,
+                                               const std::string& prefix);
 
  private:
+  std::vector<HealthyInstance> all_of(const std::string& service);
   void keep_strings(const std::string& prefix);
 
   const KeyValues& values_;

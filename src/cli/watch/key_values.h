@@ -2,9 +2,11 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
+#include "base/event_id.h"
 #include "client/event.h"
 #include "client/fetch.h"
 
@@ -12,6 +14,7 @@ namespace kvorum::cli {
 
 struct KeyValue {
   bool is_readable() const { return type == "string" || type == "hash" || type == "set"; }
+  bool operator==(const KeyValue&) const = default;
 
   std::string type;                           // as TYPE names it
   std::string text;                           // of a string
@@ -28,8 +31,9 @@ struct KeyValues {
 
   std::string id;  // of the page
   std::map<std::string, KeyValue> keys;
-  // The user may read the keys of nodes in the registry, but not their states.
-  bool hides_node_states = false;
+  // Set if the keys were read at different times. Only the events up to this id make them exact.
+  std::optional<EventId> exact_at{};
+  std::string common_node = "kvorum";  // consul.node_name
 };
 
 }  // namespace kvorum::cli

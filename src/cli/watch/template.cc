@@ -71,6 +71,10 @@ bool is_instance_tag(std::string_view name) {
          name.starts_with("meta[");
 }
 
+bool is_service_name(std::string_view text) {
+  return !text.empty() && text.find_first_of("/* ") == std::string_view::npos;
+}
+
 bool is_text_tag(TagKind kind) {
   return kind == TagKind::variable || kind == TagKind::unescaped_variable;
 }
@@ -81,11 +85,24 @@ bool shows_loop_values(const TemplatePart& part) {
          std::ranges::any_of(part.children, shows_loop_values);
 }
 
+void collect_services(const TemplatePart& part, std::set<std::string>& services) {
+  if (part.tag.is_section_begin() && part.tag.name.starts_with(kHealthyLoop)) {
+    const std::string service = part.tag.name.substr(kHealthyLoop.size());
+    if (is_service_name(service)) services.insert(service);
+  }
+  for (const TemplatePart& child : part.children) collect_services(child, services);
+}
+
 // Resolves the names in tags. The library's own context would split keys at their dots.
 class KeyContext final : public kainjow::mustache::basic_context<std::string> {
  public:
-  KeyContext(const KeyValues& values, const std::vector<std::string>& registries, bool shows_values)
-      : values_(values), keys_(values.keys), registries_(registries), shows_values_(shows_values) {}
+  KeyContext(const KeyValues& values, const std::string& pattern,
+             const std::vector<std::string>& registries, bool shows_values)
+      : values_(values),
+        keys_(values.keys),
+        pattern_(pattern),
+        registries_(registries),
+        shows_values_(shows_values) {}
 
   void push(const TagData* data) override { sections_.insert(sections_.begin(), data); }
   void pop() override { sections_.erase(sections_.begin()); }
@@ -134,13 +151,17 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     return ok();
   }
 
+  std::map<std::string, KeyValue>::const_iterator find(const std::string& key) const {
+    return pattern_.matches(key) ? keys_.find(key) : keys_.end();
+  }
+
   TagData resolve(const std::string& name) const {
     if (name.ends_with('*')) return keys_under(name.substr(0, name.size() - 1));
-    if (const auto key = keys_.find(name); key != keys_.end()) return tag_data(key->second);
+    if (const auto key = find(name); key != keys_.end()) return tag_data(key->second);
     if (name.starts_with(kHealthyLoop)) return instances_of(name.substr(kHealthyLoop.size()));
     const size_t bracket = name.rfind('[');
     if (bracket == std::string::npos || !name.ends_with(']')) return false;
-    const auto hash = keys_.find(name.substr(0, bracket));
+    const auto hash = find(name.substr(0, bracket));
     if (hash == keys_.end()) return false;
     const auto& fields = hash->second.fields;
     const auto field = fields.find(name.substr(bracket + 1, name.size() - bracket - 2));
@@ -170,7 +191,7 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     TagData list(TagData::type::list);
     for (auto key = keys_.lower_bound(prefix); key != keys_.end(); ++key) {
       if (!key->first.starts_with(prefix)) break;
-      if (!is_entry(key->first, key->second, prefix)) continue;
+      if (!pattern_.matches(key->first) || !is_entry(key->first, key->second, prefix)) continue;
       TagData item("key", TagData(key->first));
       item.set("name", key->first.substr(prefix.size()));
       item.set("value", tag_data(key->second));
@@ -181,6 +202,7 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
 
   const KeyValues& values_;
   const std::map<std::string, KeyValue>& keys_;
+  const Glob pattern_;
   const std::vector<std::string>& registries_;
   const bool shows_values_;
   std::vector<const TagData*> sections_;             // the innermost first
@@ -335,20 +357,17 @@ class TagCheck {
     return Origin::kWatched;
   }
 
-  // Without the states of their checks, failed instances would look healthy.
+  // The pattern tells under which spelling of the prefix the user expects the instances.
   Result<Origin> check_service(const std::string& service) {
-    if (service.find_first_of("/* ") != std::string::npos) {
+    if (!is_service_name(service)) {
       return fail("needs only the name of a service, as in 'healthy web'");
     }
-    for (const std::string& registry : result_.registries_) {
-      const std::string instances = fmt::format("{}{}/", registry, service);
-      const std::string states = registry + client::HealthPath{service, ""}.text();
-      if (!glob_.matches(instances + "a") || !glob_.matches(states + "a/1")) continue;
-      result_.prefixes_.insert({instances, states});
-      return Origin::kWatched;
-    }
-    return fail("needs the instances and their health: watch '{}*', or set --services-prefix",
-                printable(result_.registries_[0]));
+    const std::vector<std::string>& registries = result_.registries_;
+    const std::string& registry =
+        fixed_.text.starts_with(registries.back()) ? registries.back() : registries.front();
+    result_.prefixes_.insert({fmt::format("{}{}/", registry, service),
+                              registry + client::HealthPath{service, ""}.text()});
+    return Origin::kWatched;
   }
 
   Result<Origin> check_loop(const std::string& prefix, bool shows_text) {
@@ -377,19 +396,20 @@ Result<Template> Template::parse(std::string_view source, const std::string& pat
   if (without_blanks(source).empty()) return fail("1: the template is empty; {}", kAdvice);
   const Result<TemplatePart> root = template_parts(source);
   if (!root) return tl::unexpected(root.error());
-  Template result;
-  result.source_ = source;
-  result.registries_ = client::registry_prefixes(services_prefix);
+  Template result = parse_leniently(source, pattern, services_prefix).value();
   if (const Status valid = TagCheck(result, pattern).check(*root); !valid) {
     return fail("{}; {}", valid.error().message, kAdvice);
   }
   return result;
 }
 
-Result<Template> Template::parse_leniently(std::string_view source,
+Result<Template> Template::parse_leniently(std::string_view source, const std::string& pattern,
                                            const std::string& services_prefix) {
-  if (const auto root = template_parts(source); !root) return tl::unexpected(root.error());
+  const Result<TemplatePart> root = template_parts(source);
+  if (!root) return tl::unexpected(root.error());
   Template result;
+  collect_services(*root, result.services_);
+  result.pattern_ = pattern;
   result.source_ = source;
   result.registries_ = client::registry_prefixes(services_prefix);
   return result;
@@ -414,7 +434,7 @@ Result<std::string> Template::render(const KeyValues& values) const {
   kainjow::mustache::mustache parsed(source_);
   parsed.set_custom_escape([](const std::string& text) { return text; });
   const TemplatePart root = template_parts(source_).value();
-  KeyContext context(values, registries_, shows_loop_values(root));
+  KeyContext context(values, pattern_, registries_, shows_loop_values(root));
   if (!prefixes_.empty()) {
     const Status valid = context.check_loops(root);
     if (!valid) return tl::unexpected(valid.error());

@@ -19,7 +19,7 @@ class Template {
   static Result<Template> parse(std::string_view source, const std::string& pattern,
                                 const std::string& services_prefix);
   // Checks only the syntax. Such a template lists no keys, and rendering it never fails.
-  static Result<Template> parse_leniently(std::string_view source,
+  static Result<Template> parse_leniently(std::string_view source, const std::string& pattern,
                                           const std::string& services_prefix);
 
   // About tags outside the pattern, which count as missing.
@@ -34,17 +34,21 @@ class Template {
   // The keys that tags name, and the prefixes of their loops.
   const std::set<std::string>& keys() const { return keys_; }
   const std::set<std::string>& prefixes() const { return prefixes_; }
+  // Those of its loops over healthy instances. Only these loops see keys outside the pattern.
+  const std::set<std::string>& services() const { return services_; }
 
  private:
   friend class TagCheck;
 
   std::string source_;
+  std::string pattern_;
   std::vector<std::string> registries_;  // the spellings of the registry's prefix
   std::vector<std::string> warnings_;
   std::set<std::string> keys_;
   std::set<std::string> text_keys_;                          // those that are shown as a whole
   std::set<std::pair<std::string, std::string>> hash_keys_;  // with the tags that name a field
   std::set<std::string> prefixes_;
+  std::set<std::string> services_;
 };
 
 }  // namespace kvorum::cli
