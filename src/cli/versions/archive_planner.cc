@@ -81,24 +81,38 @@ class ArchivePlanner {
   Expected<std::optional<RollbackPlan>> operator()() {
     const Expected<ClusterFacts> cluster = cluster_facts(client_.call({"RAFT", "STATUS"}));
     if (!cluster) return tl::unexpected(cluster.error());
-    std::erase_if(archived_, [&](const auto& key) {
-      return key.second.deadline != 0 && key.second.deadline <= cluster->time;
-    });
     const Expected<KeyListing> listing = list_keys(client_, rollback_);
     if (!listing) return tl::unexpected(listing.error());
-    if (listing->newest > listing->id) return std::nullopt;
-    if (const auto compared = compare(*listing); !compared) return tl::unexpected(compared.error());
-    std::map<std::string_view, client::Request> commands;
+    const Expected<LiveKeys> live = read_live_keys(client_, rollback_);
+    if (!live) return tl::unexpected(live.error());
     for (const auto& [key, now] : listing->keys) {
-      if (!archived_.contains(key)) commands[key] = {"DEL", key};
+      if (now.modified > listing->id && !live->keeps(key)) return std::nullopt;
+    }
+    KeyChanges changes;
+    std::vector<std::string> wanted;
+    for (const auto& [key, now] : listing->keys) {
+      if (!archived_.contains(key)) changes[key] = {client::Request{"DEL", key}};
     }
     for (const auto& [key, then] : archived_) {
-      if (listing->find(key) == nullptr || compared_.at(key).differs)
-        commands[key] = writing_command(key, then);
+      const ListedKey* now = listing->find(key);
+      const bool is_due = then.deadline != 0 && then.deadline <= cluster->time;
+      // RENEW is the only way to move a deadline without a change.
+      const bool is_renewed = now != nullptr && now->expires && then.deadline != 0 &&
+                              then.is_string && now->modified == then.modified;
+      if (is_due && now != nullptr && !is_renewed) changes[key] = {client::Request{"DEL", key}};
+      if (!is_due && !is_renewed) wanted.push_back(key);
     }
-    RollbackPlan plan(rollback_, *listing);
-    plan.keys = commands.size();
-    for (auto& [key, command] : commands) plan.commands.push_back(std::move(command));
+    if (const auto compared = compare(wanted, *listing); !compared)
+      return tl::unexpected(compared.error());
+    for (const std::string& key : wanted) {
+      if (listing->find(key) == nullptr || compared_.at(key).differs)
+        changes[key] = {writing_command(key, archived_.at(key))};
+    }
+    if (live->awaits_heartbeat(changes) && !std::exchange(has_waited_, true)) {
+      client::wait_readable({}, now() + LiveKeys::kHeartbeatPatience);
+      return std::nullopt;
+    }
+    const RollbackPlan plan(rollback_, *listing, *live, std::move(changes));
     if (const auto fits = check_sizes(plan); !fits) return tl::unexpected(fits.error());
     return plan;
   }
@@ -112,10 +126,11 @@ class ArchivePlanner {
   // Ids cannot decide: the archive may be of another history, and consumer groups change without
   // one. If a key changes between the listing and its reading, the plan's conditions fail. A key
   // that is not listed is read too: it may exist, and the user may not see it.
-  Expected<void> compare(const KeyListing& listing) {
+  Expected<void> compare(const std::vector<std::string>& keys, const KeyListing& listing) {
     std::map<std::string, Comparison> fresh;
     std::vector<client::Request> reads;
-    for (const auto& [key, then] : archived_) {
+    for (const std::string& key : keys) {
+      const ArchivedKey& then = archived_.at(key);
       const ListedKey* now = listing.find(key);
       const EventId modified = now != nullptr ? now->modified : EventId{};
       const auto known = compared_.find(key);
@@ -166,6 +181,7 @@ class ArchivePlanner {
   const PrefixRollback& rollback_;
   ArchivedKeys archived_;
   std::map<std::string, Comparison> compared_;  // so a further plan reads only what has changed
+  bool has_waited_ = false;
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/event_id.h"
 #include "base/result.h"
 
 namespace kvorum::cli {
@@ -16,6 +17,7 @@ struct ArchivedKey {
   bool is_string = false;
   std::string value;           // the string, or else what DUMP returns
   uint64_t longest_bytes = 0;  // of a collection's elements
+  EventId modified{};
 };
 using ArchivedKeys = std::map<std::string, ArchivedKey>;
 
@@ -25,7 +27,7 @@ struct ArchiveQuery {
   uint32_t database = 0;
   std::string prefix;
   std::string cluster;  // the one to roll back
-  UnixMillis now = 0;   // its time: keys and fields that are due by then are left out
+  UnixMillis now = 0;   // its time: fields and values that are due by then are left out
 };
 using ReadArchive = std::function<Result<ArchivedKeys>(const ArchiveQuery& query)>;
 

@@ -34,10 +34,14 @@ class HistoryPlanner {
       return own_failure(
           fmt::format("there is no change {} yet: see `kvorum log`", rollback_.moment));
     }
+    const Expected<LiveKeys> live = read_live_keys(client_, rollback_);
+    if (!live) return tl::unexpected(live.error());
     if (const auto read = read_later(listing->id); !read) return tl::unexpected(read.error());
-    if (last_change_ > listing->id) return std::nullopt;
+    for (const auto& [key, id] : last_changes_) {
+      if (id > listing->id && !live->keeps(key)) return std::nullopt;
+    }
     if (const auto read = read_earlier(*listing); !read) return tl::unexpected(read.error());
-    return plan_for(*listing);
+    return plan_for(*listing, *live);
   }
 
  private:
@@ -56,7 +60,7 @@ class HistoryPlanner {
           read_through_ = entry.id;
           if (rollback_.keeps(entry.key)) return true;
           changed_[entry.key].add_later(entry);
-          last_change_ = entry.id;
+          last_changes_[entry.key] = entry.id;
           return true;
         });
     if (!read && read.error().kind == client::ErrorKind::kCompacted) {
@@ -101,19 +105,27 @@ class HistoryPlanner {
     return {};
   }
 
-  Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing) const {
-    RollbackPlan plan(rollback_, listing);
+  Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing,
+                                                 const LiveKeys& live) const {
+    KeyChanges changes;
     size_t obstacles = 0;
+    size_t left_out = 0;
     for (const auto& [key, past] : changed_) {
       Result<std::vector<client::Request>> commands =
           past.restoring_commands(key, listing.find(key));
+      if (!commands && live.keeps(key)) continue;
+      if (!commands &&
+          live.can_do_without(key, commands.error().message == KeyPast::kHadDeadline)) {
+        ++left_out;
+        continue;
+      }
       if (!commands && ++obstacles <= kObstaclesShownMax) {
         report(fmt::format("{}: {}", printable(key), commands.error().message));
       }
-      if (!commands || commands->empty()) continue;
-      ++plan.keys;
-      for (client::Request& command : *commands) plan.commands.push_back(std::move(command));
+      if (commands && !commands->empty()) changes[key] = std::move(*commands);
     }
+    RollbackPlan plan(rollback_, listing, live, std::move(changes));
+    plan.left_out += left_out;
     if (obstacles == 0) return plan;
     return own_failure(fmt::format(
         "{} of the keys cannot be restored to {}: use --archive, or leave them out with --keep",
@@ -125,7 +137,7 @@ class HistoryPlanner {
   const std::string pattern_;
   const EventId target_;
   EventId read_through_;
-  EventId last_change_;
+  std::map<std::string, EventId> last_changes_;
   bool needs_whole_history_ = false;
   std::map<std::string, KeyPast> changed_;  // since the target
 };

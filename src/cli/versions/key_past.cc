@@ -168,9 +168,7 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
   using Type = KeyContent::Type;
   KeyContent then{.type = starts_missing_ ? Type::kMissing : Type::kCompacted};
   for (auto step = earlier_.rbegin(); step != earlier_.rend(); ++step) then.apply(*step);
-  const auto had_deadline = [] {
-    return fail("it had a time to live, which the history does not record");
-  };
+  const auto had_deadline = [] { return fail("{}", kHadDeadline); };
   if (then.type == Type::kCompacted || then.type == Type::kUnrecorded) {
     if (replaced_.lost_deadline) return had_deadline();
     if (replaced_.type != ReplacedContent::Type::kUnknown) then = content_from(replaced_);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "cli/versions/history.h"
@@ -15,6 +16,10 @@ namespace kvorum::cli {
 
 class KeyPast {
  public:
+  // One of the failures of restoring_commands().
+  static constexpr std::string_view kHadDeadline =
+      "it had a time to live, which the history does not record";
+
   // The changes after the id, oldest first.
   void add_later(const HistoryEntry& entry);
   // Then those up to the id, newest first, for as long as needs_earlier().

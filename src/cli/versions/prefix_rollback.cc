@@ -55,6 +55,10 @@ Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
   for (const client::Request& command : plan.commands) {
     if (Status printed = print_line(shown_command(command)); !printed) return printed;
   }
+  if (plan.left_out > 0) {
+    report(fmt::format("{} of the keys are left to the machines and sessions that maintain them",
+                       plan.left_out));
+  }
   if (plan.keys == 0 && rollback.prefix.ends_with('*'))
     report("a prefix is no pattern: leave out the *");
   return print_line(

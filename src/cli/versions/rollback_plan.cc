@@ -1,5 +1,6 @@
 #include "cli/versions/rollback_plan.h"
 
+#include <iterator>
 #include <set>
 
 #include "base/key_selection.h"
@@ -43,6 +44,12 @@ client::Request condition_for(const KeyBounds& bounds, const KeyListing& listing
   return {"CHECKALL", range_text(bounds), std::to_string(count), newest.to_string()};
 }
 
+template <class Map>
+bool has_key_within(const Map& keys, const KeyBounds& bounds) {
+  const auto first = keys.lower_bound(bounds.from);
+  return first != keys.end() && bounds.contains(first->first);
+}
+
 }  // namespace
 
 std::string PrefixRollback::pattern() const {
@@ -67,21 +74,40 @@ Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollback& rol
     for (const client::Entry& entry : page->entries) {
       if (rollback.keeps(entry.key)) continue;
       listing.keys[entry.key] = {id_of(entry.id), id_of(entry.created), entry.ttl_ms >= 0};
-      listing.newest = std::max(listing.newest, id_of(entry.id));
     }
     if (page->entries.size() < kListedKeysPerPage) return listing;
     after = page->entries.back().key;
   }
 }
 
-RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing) {
+// A rollback of one key does what it is told.
+Expected<LiveKeys> read_live_keys(client::Remote& client, const PrefixRollback& rollback) {
+  if (rollback.only_key || rollback.database != 0) return LiveKeys();
+  return LiveKeys::read(client, rollback.prefix);
+}
+
+RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing,
+                           const LiveKeys& live, KeyChanges changes) {
+  live.spare(changes);
+  std::set<std::string> untouched(rollback.kept.begin(), rollback.kept.end());
+  for (const std::string& kept : rollback.kept) changes.erase(kept);
+  for (const auto& [key, now] : listing.keys) {
+    if (live.keeps(key) && !changes.contains(key))
+      left_out += untouched.insert(key).second ? 1U : 0U;
+  }
   KeyBounds rest = KeySelection::of_glob(rollback.pattern()).bounds();
   if (rollback.only_key) rest = {rollback.prefix, rollback.prefix + '\0'};
-  for (const std::string& kept : std::set(rollback.kept.begin(), rollback.kept.end())) {
-    if (kept > rest.from) conditions.push_back(condition_for({rest.from, kept}, listing));
+  for (const std::string& kept : untouched) {
+    const KeyBounds gap{rest.from, kept};
+    // The gaps between the live keys of a large registry would not fit into a transaction.
+    const bool matters =
+        rollback.keeps(kept) || has_key_within(listing.keys, gap) || has_key_within(changes, gap);
+    if (kept > rest.from && matters) conditions.push_back(condition_for(gap, listing));
     rest.from = kept + '\0';
   }
   conditions.push_back(condition_for(rest, listing));
+  keys = changes.size();
+  for (auto& [key, own] : changes) std::ranges::move(own, std::back_inserter(commands));
 }
 
 Expected<void> call_each(client::Remote& client, const std::vector<client::Request>& requests,

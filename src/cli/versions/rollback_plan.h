@@ -10,6 +10,7 @@
 
 #include "base/event_id.h"
 #include "cli/deadline.h"
+#include "cli/versions/live_keys.h"
 #include "client/remote.h"
 
 namespace kvorum::cli {
@@ -22,6 +23,7 @@ struct PrefixRollback {
   bool only_key = false;          // the prefix is a whole key
   std::string moment;             // as the user wrote it
   std::vector<std::string> kept;  // keys that stay as they are
+  uint32_t database = 0;
   bool dry_run = false;
   Millis patience{0};  // for nodes that fail
 };
@@ -40,20 +42,23 @@ struct KeyListing {
   }
 
   EventId id;  // of its first page
-  EventId newest;
   std::map<std::string, ListedKey> keys;
 };
 
-// Without the keys that are kept.
+// Without the keys that the user keeps.
 client::Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollback& rollback);
+// Call it after list_keys(), so that it knows every listed key that is live.
+client::Expected<LiveKeys> read_live_keys(client::Remote& client, const PrefixRollback& rollback);
 
 struct RollbackPlan {
-  // Without commands, for the keys of this listing.
-  RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing);
+  // Leaves out the changes that would harm live keys.
+  RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing, const LiveKeys& live,
+               KeyChanges changes);
 
   std::vector<client::Request> conditions;  // for the ranges between the keys that are kept
   std::vector<client::Request> commands;
   size_t keys = 0;
+  size_t left_out = 0;  // keys that LiveKeys has spared
 };
 
 // Called again if the keys change, or a node fails. nullopt: they have changed meanwhile.

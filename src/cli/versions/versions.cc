@@ -189,8 +189,9 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   }
   rollback.only_key = !prefix;
   rollback.prefix = key;
+  rollback.database = static_cast<uint32_t>(options.db);
   rollback.patience = 2 * options.timeout;
-  const ArchiveQuery query{archive, rollback.moment, static_cast<uint32_t>(options.db), key, "", 0};
+  const ArchiveQuery query{archive, rollback.moment, rollback.database, key, "", 0};
   const Result<RollbackPlanner> planner = archive.empty()
                                               ? history_planner(*client, rollback, *id)
                                               : archive_planner(*client, rollback, query, read);

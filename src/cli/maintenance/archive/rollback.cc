@@ -47,10 +47,18 @@ cli::ArchivedKeys keys_with_prefix(storage::View& view, const cli::ArchiveQuery&
   cli::ArchivedKeys found;
   keys.keys().for_each(
       query.database, query.prefix, [&](std::string_view name, const storage::Record& stored) {
-        if (keys.due(stored.header)) return true;
         std::string copied_name(name);
-        std::optional<cli::ArchivedKey> key = archived_key(keys, keys.keys().whole(stored));
-        if (key) found.emplace(std::move(copied_name), std::move(*key));
+        const storage::KeyHeader header = stored.header;
+        // A key that is due may have been renewed since.
+        std::optional<cli::ArchivedKey> key =
+            keys.due(header)
+                ? cli::ArchivedKey{.deadline = header.deadline,
+                                   .is_string = header.type == storage::ValueType::kString,
+                                   .value = {}}
+                : archived_key(keys, keys.keys().whole(stored));
+        if (!key) return true;
+        key->modified = header.modified;
+        found.emplace(std::move(copied_name), std::move(*key));
         return true;
       });
   return found;

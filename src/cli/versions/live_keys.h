@@ -1,0 +1,74 @@
+// LiveKeys: decides which keys a rollback leaves to the machines and sessions that keep them alive
+// (docs/guides/configuration-centre.md). Such a key says what is running now, so its past is of no
+// use. It is a copy of the registry and of Consul's sessions and locks. Main thread only.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cli/deadline.h"
+#include "client/fetch.h"
+#include "client/registry/record.h"
+#include "client/remote.h"
+
+namespace kvorum::cli {
+
+// The commands that would restore each key.
+using KeyChanges = std::map<std::string, std::vector<client::Request>>;
+
+class LiveKeys {
+ public:
+  // Every agent that runs sends a heartbeat within this time.
+  static constexpr Millis kHeartbeatPatience{3000};
+
+  // Keeps nothing.
+  LiveKeys() = default;
+  // For a rollback of the keys with this prefix in database 0.
+  static client::Expected<LiveKeys> read(client::Remote& client, const std::string& prefix);
+
+  // The key stays as it is, whatever it was before.
+  bool keeps(const std::string& key) const;
+  // For a key whose old content is not known. True if it would not have been restored anyway.
+  bool can_do_without(const std::string& key, bool had_deadline) const;
+  // Whether a heartbeat is missing that would not have expired yet. Its agent may be about to
+  // write it again, and the sessions of its node need it.
+  bool awaits_heartbeat(const KeyChanges& changes) const;
+  // Removes the changes that would harm a live key or revive a dead machine. Adds those that
+  // restored sessions need.
+  void spare(KeyChanges& changes) const;
+
+ private:
+  // A state of a check, and the key or field of its owner.
+  struct State {
+    std::string place;
+    std::string_view leaf;
+  };
+
+  client::Expected<void> read_registry(client::Remote& client);
+  client::Expected<void> read_sessions(client::Remote& client, const std::string& prefix);
+  // Nothing if the key is outside the registry.
+  std::optional<size_t> prefix_bytes_of(std::string_view key) const;
+  // Nothing for a maintenance, which an operator has decided.
+  std::optional<State> state_of(std::string_view key) const;
+  std::unique_ptr<client::Record> record_of(const std::string& key, std::string_view value) const;
+  bool is_registration(const std::string& key, std::string_view value) const;
+  // What follows consul.prefix and the folder.
+  std::optional<std::string> name_in(std::string_view folder, const std::string& key) const;
+  bool may_restore(const std::string& key, const KeyChanges& changes) const;
+  void spare_registry(KeyChanges& changes) const;
+  void drop_replaced_sessions(KeyChanges& changes) const;
+  void spare_sessions(KeyChanges& changes) const;
+
+  client::RegistryLayout layout_;
+  std::vector<std::string> registries_;  // the spellings of its prefix; none if it is not affected
+  std::optional<std::string> consul_prefix_;
+  std::set<std::string> existing_;
+  std::set<std::string> live_;
+  std::set<std::string> member_nodes_;  // their keys
+};
+
+}  // namespace kvorum::cli
