@@ -145,7 +145,7 @@ Expected<void> LiveKeys::read_registry(client::Remote& client) {
 }
 
 Expected<void> LiveKeys::read_sessions(client::Remote& client, const std::string& prefix) {
-  const auto read =
+  Expected<void> read =
       visit_keys(client, *consul_prefix_ + "session/", 1, [this](const client::Entry& entry) {
         existing_.insert(entry.key);
         live_.insert(entry.key);
