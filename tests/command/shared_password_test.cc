@@ -36,6 +36,12 @@ TEST_F(OutdatedPassword, IsReportedAsLeftOutOnlyAtTheLevelThatKeepsTheNewerOne) 
   EXPECT_EQ(password_.hashes(), fresh_);
 }
 
+TEST_F(OutdatedPassword, IsNotReportedAsLeftOutBeforeThatWhileAnotherMemberHasIt) {
+  cluster_.members.emplace_back().id = raft::NodeId(2);
+  password_.hear({.node = 2, .run = 1, .started = old_[0], .option = old_}, cluster_, true, 2000);
+  EXPECT_FALSE(password_.awaits(without_option_, cluster_, true));
+}
+
 TEST_F(OutdatedPassword, TakesTheNewerOneWithItInTheLogOfAnEarlierLevel) {
   password_.hear(without_option_, cluster_, true, 2000);
   EXPECT_EQ(password_.hashes(), PasswordHashes());

@@ -116,8 +116,10 @@ bool SharedPassword::awaits(const PasswordReport& report, const raft::Configurat
   const auto start = starts_.find(report.node);
   if (start != starts_.end() && start->second.run == report.run) return false;
   const bool alone = cluster.members.size() == 1;
-  return cluster.level.has_lasting_password() || !outlasts_option(report, alone) ||
-         !start_sets_option(report, alone, is_open);
+  if (cluster.level.has_lasting_password() || !outlasts_option(report, alone)) return true;
+  // Other members may be leaving out their options at the same time.
+  const bool had_option = start != starts_.end() && !start->second.option.empty();
+  return !had_option && !start_sets_option(report, alone, is_open);
 }
 
 void SharedPassword::hear(const PasswordReport& report, const raft::Configuration& cluster,
