@@ -115,8 +115,9 @@ class Rendering(RenderCase):
         own = ("~conf/web/*", "~conf/_health/web/*")
         for rules in (own, (*own, "~conf/_nodes/*")):
             self.call("ACL", "SETUSER", "few", "reset", "on", "nopass", "&*", "+@all", *rules)
-            errors = self.once(template, *flags, "--user", "few", status=1)
-            self.assertIn("may not read 'conf/_health/_nodes/m/serfHealth'", errors)
+            for more in ((), ("--lenient",)):
+                errors = self.once(template, *flags, *more, "--user", "few", status=1)
+                self.assertIn("may not read 'conf/_health/_nodes/m/serfHealth'", errors)
             self.assertEqual(self.read("conf"), "<b;>")
 
     def register_on(self, node):

@@ -39,9 +39,9 @@ class Consumer : public Watcher {
     for (const auto& [key, value] : values_.keys) {
       if (!values->keys.contains(key)) missing.push_back(key);
     }
+    if (options_.lenient) missing.clear();
     std::set<std::string> unseen = unseen_names(*values);
     missing.insert(missing.end(), unseen.begin(), unseen.end());
-    if (options_.lenient) missing.clear();
     if (Status allowed = feed.check_readable(missing); !allowed) return allowed;
     readable_ = std::move(unseen);
     values_ = std::move(*values);
@@ -116,7 +116,7 @@ class Consumer : public Watcher {
 
   std::set<std::string> unseen_names(const KeyValues& values) const {
     std::set<std::string> names;
-    if (options_.lenient || services().empty()) return names;
+    if (services().empty()) return names;
     HealthyInstances instances(values, options_.services_prefix);
     for (const std::string& service : services()) names.merge(instances.unseen_names(service));
     return names;
