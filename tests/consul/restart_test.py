@@ -95,6 +95,19 @@ class Restarts(unittest.TestCase):
         self.assertEqual(len(self.member.get(f"/v1/session/info/{session}").json), 1)
         self.assertEqual(self.redis("KEYS", "*_last_failure"), [])
 
+    def test_a_quick_restart_keeps_a_service_whose_token_no_longer_works(self):
+        self.redis("ACL", "SETUSER", "app", "on", ">old", "~*", "&*", "+@all")
+        register(self.agent.start(), "web", "a", token="app:old", Check=self.probe)
+        self.wait_state("services/_health/web/a@m1/service:a", b"passing HTTP")
+        self.redis("ACL", "SETUSER", "app", "resetpass", ">new")
+        self.agent.kill()
+        self.hang_page()
+        self.agent.start()
+        harness.wait_until(lambda: "refuses to register" in self.agent.log(), "it is refused")
+        self.redis("SET", "timer", "", "PX", 1500)
+        harness.wait_until(lambda: not self.redis("EXISTS", "timer"), "it retries", pause=0.05)
+        self.assertEqual(ids(self.member.get(WEB + "?passing")), ["a"])
+
     def test_after_a_quick_restart_the_first_failure_counts(self):
         self.start_with_probe()
         put(self.agent, "/v1/agent/check/register", {"Name": "disk", **self.probe})
@@ -104,7 +117,19 @@ class Restarts(unittest.TestCase):
         for check in ("web/a@m1/service:a", "_nodes/m1/disk"):
             self.wait_state(f"services/_health/{check}", b"critical HTTP")
 
-    def test_after_a_quick_restart_a_probe_without_a_result_becomes_critical(self):
+    def test_an_instance_that_cannot_be_published_does_not_keep_its_node_failed(self):
+        self.start_with_probe()
+        register(self.agent, "db", "b", Check=self.probe)
+        self.agent.kill()
+        self.redis("PEXPIRE", HEARTBEAT, 1)
+        self.wait_passing([])
+        self.redis("DEL", "services/db/b@m1")
+        self.redis("RPUSH", "services/db/b@m1", "in the way")
+        self.agent.start()
+        self.wait_passing(["a"])
+
+    def test_after_a_quick_restart_a_probe_that_hangs_becomes_critical_at_its_timeout(self):
+        self.probe["Timeout"] = "3s"
         self.start_with_probe()
         self.agent.kill()
         self.hang_page()

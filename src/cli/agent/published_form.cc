@@ -1,5 +1,7 @@
 #include "cli/agent/published_form.h"
 
+#include <algorithm>
+
 #include "frontend/consul/agents/protocol.h"
 #include "frontend/consul/registry/renderer.h"
 
@@ -45,24 +47,32 @@ Json checks_of(const client::Record& record, client::ByName<std::string>& states
   return list;
 }
 
-}  // namespace
+bool is_unproven(const client::RecordCheck& check) {
+  return check.is_probe && check.state().awaits_verdict();
+}
 
-Json unproven_checks(const client::Record& record, bool is_patient) {
+Json unproven_checks(const client::Record& record) {
   Json ids = Json::array();
   for (const client::RecordCheck& check : record.checks) {
-    const client::CheckState state = check.state();
-    if (check.is_probe && state.awaits_verdict() &&
-        (is_patient || state.output == client::kAwaitsPasses)) {
-      ids.push_back(check.id);
-    }
+    if (is_unproven(check)) ids.push_back(check.id);
   }
   return ids;
+}
+
+}  // namespace
+
+bool has_proven_failure(const client::Record& record) {
+  return record.maintenance != nullptr ||
+         std::ranges::any_of(record.checks, [](const client::RecordCheck& check) {
+           return check.state().health == client::Health::kCritical && !is_unproven(check);
+         });
 }
 
 void describe_node(const client::Record& node, Json& body) {
   client::ByName<std::string> states;
   body["Checks"] = checks_of(node, states);
   body["States"] = states;
+  body["Unproven"] = unproven_checks(node);
 }
 
 uint64_t describe_instance(const client::Record& instance, const std::string& node_address,
@@ -74,6 +84,7 @@ uint64_t describe_instance(const client::Record& instance, const std::string& no
   value["checks"] = checks_of(instance, states);
   if (states.empty()) value.erase("checks");
   body["States"] = states;
+  body["Unproven"] = unproven_checks(instance);
   return consul::agents::fingerprint_of(consul::text_of(value), states);
 }
 

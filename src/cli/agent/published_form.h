@@ -9,12 +9,11 @@
 
 namespace kvorum::cli::agent {
 
-// The ids of the probes that have had no verdict since the agent began. Unless `is_patient`, only
-// those that have passed so far.
-consul::Json unproven_checks(const client::Record& record, bool is_patient);
-// Sets Checks and States in the body of a heartbeat (frontend/consul/agents/protocol.h).
+// Whether it is critical for another reason than a probe without a verdict since the agent began.
+bool has_proven_failure(const client::Record& record);
+// Sets Checks, States and Unproven in the body of a heartbeat (frontend/consul/agents/protocol.h).
 void describe_node(const client::Record& node, consul::Json& body);
-// Sets Value and States in the body that publishes an instance, and returns its fingerprint.
+// Sets Value, States and Unproven in the body that publishes an instance. Returns its fingerprint.
 uint64_t describe_instance(const client::Record& instance, const std::string& node_address,
                            consul::Json& body);
 

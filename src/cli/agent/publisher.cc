@@ -21,8 +21,6 @@ constexpr milliseconds kPauseAfterFailure{250};
 constexpr milliseconds kPauseAfterRefusal{10'000};
 constexpr std::chrono::seconds kSameProblemPause{60};
 constexpr std::chrono::seconds kOtherProblemPause{5};
-// How long the cluster may keep the state of a probe that has no result after a restart.
-constexpr std::chrono::seconds kResultPatience{4};
 constexpr size_t kPublishingMax = 8;
 
 }  // namespace
@@ -81,12 +79,7 @@ std::optional<uint64_t> Publisher::describe(const std::string& key, Json& body) 
           {"ID", client::name_in_path(path.substr(slash + 1))}};
   const client::Record* record = registrations_.keys().registry().string_at(key);
   if (record == nullptr || !record->is_registered || on_left_) return std::nullopt;
-  note_unproven(*record, body);
   return describe_instance(*record, registrations_.state().address, body);
-}
-
-void Publisher::note_unproven(const client::Record& record, Json& body) const {
-  body["Unproven"] = unproven_checks(record, loop_.now() < began_ + kResultPatience);
 }
 
 void Publisher::publish_due() {
@@ -138,11 +131,16 @@ void Publisher::on_published(const std::string& key, uint64_t changed_at, const 
     return;
   }
   if (reply.head.status != 200) {
-    const bool is_refusal = reply.is_verdict() || reply.body.starts_with("NOSPACE");
+    // One instance must not keep the whole node failed.
+    const bool holds_up_node = is_deferred_ && problem_ == "" &&
+                               loop_.now() > deferred_at_ + consul::agents::kHeartbeatTtl;
+    const bool is_refusal =
+        reply.is_verdict() || reply.body.starts_with("NOSPACE") || holds_up_node;
     // An instance must not stay healthy in the cluster because its token no longer works.
     const client::Record* record = registrations_.keys().registry().string_at(key);
     item.withdraws = is_refusal && item.wanted && record != nullptr &&
-                     record->own_health == client::Health::kCritical;
+                     (is_deferred_ ? record->own_health == client::Health::kCritical
+                                   : has_proven_failure(*record));
     const bool tries_own_login = item.withdraws || (!item.wanted && item.refusal.empty());
     if (is_refusal && !tries_own_login) item.is_untried = false;
     item.retry_at =
@@ -208,7 +206,6 @@ std::string Publisher::heartbeat_body() {
   LocalKeys& keys = registrations_.keys();
   if (const client::Record* node = keys.registry().string_at(keys.node_key())) {
     describe_node(*node, body);
-    note_unproven(*node, body);
   }
   beat_began_at_ = changes_;
   return consul::text_of(body);
@@ -235,6 +232,7 @@ void Publisher::on_beaten(const Reply& reply) {
     compare(fields.find("Instances"));
   }
   if (fields.flag("IsDeferred") && !is_deferred_) {
+    deferred_at_ = loop_.now();
     for (const std::string& key : unpublished_) {
       items_.at(key).is_untried = true;
       items_.at(key).retry_at = {};

@@ -55,7 +55,6 @@ class Publisher {
   void note_change(const std::string& key);
   void note_change_of_all();
   std::optional<uint64_t> describe(const std::string& key, consul::Json& body);
-  void note_unproven(const client::Record& record, consul::Json& body) const;
   void publish_due();
   bool has_tried_all() const;
   void publish(const std::string& key, Item& item);
@@ -83,7 +82,7 @@ class Publisher {
   bool has_node_ = false;
   // The node had failed, and the cluster leaves it so until the instances are published.
   bool is_deferred_ = false;
-  const Monotonic began_ = SystemClock().monotonic();
+  Monotonic deferred_at_{0};
   std::string claimed_address_;  // by this process
   std::optional<Monotonic> twin_since_;
   std::optional<std::string> problem_;  // of the last heartbeat; empty if it has worked
