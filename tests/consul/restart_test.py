@@ -149,6 +149,18 @@ class Restarts(unittest.TestCase):
         passing = [name for name, check in checks.items() if check["Status"] == "passing"]
         self.assertEqual(passing, ["service:long"])
 
+    def test_neither_a_restart_nor_a_reload_renews_the_ttl_of_a_check_from_a_file(self):
+        def is_critical_after_both():
+            self.agent.kill()
+            self.agent.start()
+            put(self.agent, "/v1/agent/reload")
+            return self.agent.get("/v1/agent/checks").json["service:a"]["Status"] == "critical"
+
+        service = {"name": "web", "id": "a", "check": {"ttl": "3s", "status": "passing"}}
+        (self.agent.files / "web.json").write_text(json.dumps({"service": service}))
+        self.agent.start()
+        harness.wait_until(is_critical_after_both, "the TTL ends", 30, 0.2)
+
     def test_a_leader_that_has_just_started_doubts_the_stored_results(self):
         register(self.member, "web", "a", Check=self.probe)
         self.wait_state("services/_health/web/a/service:a", b"passing HTTP")

@@ -37,8 +37,9 @@ Status register_all(const AgentFiles& files, LocalKeys& keys, Scripts& scripts,
   for (const auto& [route, list] : {std::pair("/v1/agent/service/register", &files.services),
                                     std::pair("/v1/agent/check/register", &files.checks)}) {
     for (const AgentFiles::Definition& definition : *list) {
-      const auto plan = plan_of(keys, route, "", definition.body, name_script);
+      auto plan = plan_of(keys, route, "", definition.body, name_script);
       if (!plan) return fail("{}: {}", definition.file, plan.error().message);
+      plan->restarts.clear();  // unlike a program's registration, a file is no sign of life
       run(*plan, definition);
     }
   }
