@@ -23,7 +23,7 @@ kvorum_process_test(consul.import SCRIPT import_test.py LABELS consul)
 kvorum_process_test(consul.agent SCRIPT agent_test.py SECONDS 55 LABELS consul long
   IN_CI_WITH address)
 kvorum_process_test(consul.restart SCRIPT restart_test.py SECONDS 12 LABELS consul long)
-kvorum_process_test(consul.rollback SCRIPT rollback_test.py SECONDS 12 LABELS consul long)
+kvorum_process_test(consul.rollback SCRIPT rollback_test.py SECONDS 30 LABELS consul long)
 
 kvorum_test(consul_nodes_test SOURCES departed_nodes_test.cc own_nodes_test.cc
   DEPENDS kvorum_consul)

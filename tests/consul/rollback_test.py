@@ -2,6 +2,7 @@
 """A rollback leaves live machines and sessions alone, and revives no dead machine."""
 
 import json
+import re
 import unittest
 
 from tests.clients import harness
@@ -14,6 +15,10 @@ WEB = "/v1/health/service/web"
 HEARTBEAT = {"id": "serfHealth", "ttl_ms": 10000}
 
 
+def left_out(output):
+    return re.findall(r"left out: (\S+)", output)
+
+
 class Rollbacks:
     def setUp(self):
         super().setUp()
@@ -23,9 +28,10 @@ class Rollbacks:
     def newest(self):
         return self.call("FETCH", "none")[0].decode()
 
-    def roll_back(self, moment, prefix=""):
+    def roll_back(self, moment, prefix="", *flags, status=0):
         nodes = ("--nodes", f"127.0.0.1:{self.member.server.port}")
-        return self.kvorum("rollback", "--prefix", prefix, moment, *nodes, *self.source())
+        words = ("rollback", "--prefix", prefix, moment, *flags, *nodes, *self.source())
+        return self.kvorum(*words, status=status)
 
     def agent(self, name):
         flags = ("--advertise", "192.0.2.1")
@@ -65,7 +71,8 @@ class Rollbacks:
         sessions = self.sessions()
 
         for prefix in ("reg/web/", ""):
-            self.assertNotRegex(self.roll_back(good, prefix), "live|gone|serfHealth")
+            output = self.roll_back(good, prefix)
+            self.assertNotRegex(output, r"(?m)^[A-Z]+ .*(live|gone|serfHealth)")
         self.assertEqual(
             sorted(ids(self.member.get(WEB + "?passing"))),
             ["live", "reporting", "web/field", "web/renewed", "web/static"],
@@ -88,6 +95,99 @@ class Rollbacks:
         put(agent, f"/v1/session/destroy/{tied}")
         self.assertIsNone(self.holder("tied"))
 
+    def test_ordinary_data_beside_live_keys_are_restored(self):
+        keys = ("reg/bill/config/rate", "reg/bill/config/db", "consul/session/notes")
+        keys += ("consul/delay/train",)
+        for key in keys:
+            self.call("SET", key, "good")
+        self.call("HSET", "reg/cfg", "db", "good")
+        self.call("HSET", "consul/kv/talk", "value", "good", "session", "morning")
+        good = self.newest()
+        self.call("SET", "reg/bill/config/rate", "999", "EX", 600)
+        self.call("SET", "reg/bill/config/db", "postgres://db.example.com/bill", "EX", 600)
+        self.call("SET", "consul/session/notes", "bad")
+        self.call("SET", "consul/delay/train", "bad", "EX", 600)
+        self.call("HSETEX", "reg/cfg", "EX", 600, "FIELDS", 1, "tmp", "bad")
+        self.call("HSET", "consul/kv/talk", "value", "bad", "session", "evening")
+        self.assertEqual(left_out(self.roll_back(good)), [])
+        self.assertEqual(self.call("MGET", *keys), [b"good"] * len(keys))
+        self.assertEqual(self.call("HKEYS", "reg/cfg"), [b"db"])
+        self.assertEqual(self.call("HGET", "consul/kv/talk", "session"), b"morning")
+
+    def test_the_report_names_only_the_changes_that_are_left_out(self):
+        self.call("SET", "reg/web/unchanged", "h:1", "EX", 600)
+        self.call("SET", "reg/web/stopped", "h:2", "EX", 600)
+        self.lock(self.member, "unchanged", TTL="10m")
+        good = self.newest()
+        self.assertNotIn("left out", self.roll_back(good))
+        started = [f"reg/web/{number}" for number in range(6)]
+        for key in started:
+            self.call("SET", key, "h:3", "EX", 600)
+        self.call("DEL", "reg/web/stopped")
+        preview = self.roll_back(good, "", "--dry-run")
+        self.assertEqual(left_out(preview), [*started, "reg/web/stopped"])
+        output = self.roll_back(good)
+        self.assertEqual(left_out(output), started[:5])
+        self.assertIn("7 changes are left out", output)
+
+    def test_locks_and_sessions_that_have_ended_stay_ended(self):
+        names = ("destroyed", "released", "deleted", "tree/a", "ephemeral", "flushed")
+        held = {name: self.lock(self.member, name, Behavior="delete") for name in names}
+        good = self.newest()
+        for name in ("destroyed", "released", "flushed"):
+            put(self.member, f"/v1/kv/{name}?release={held[name]}", "held")
+        for name in ("destroyed", "released", "deleted", "tree/?recurse"):
+            self.assertTrue(self.member.delete(f"/v1/kv/{name}").json)
+        for name in ("destroyed", "ephemeral"):
+            put(self.member, f"/v1/session/destroy/{held[name]}")
+        sessions = self.sessions()
+        self.roll_back(good)
+        self.assertEqual([self.holder(name) for name in names], [None] * len(names))
+        self.assertEqual(self.sessions(), sessions)
+        self.call("FLUSHDB")
+        self.roll_back(good)
+        self.assertEqual([self.holder(name) for name in names], [None] * len(names))
+        self.assertEqual(self.sessions(), set())
+
+    def test_a_lost_session_returns_only_with_all_that_it_held(self):
+        intact, overtaken, grown = (self.lock(self.member, name) for name in ("a", "b", "c"))
+        put(self.member, f"/v1/kv/released?acquire={intact}", "held")
+        put(self.member, f"/v1/kv/b2?acquire={overtaken}", "held")
+        good = self.newest()
+        put(self.member, f"/v1/kv/a?acquire={intact}", "written again")
+        put(self.member, f"/v1/kv/released?release={intact}", "held")
+        put(self.member, f"/v1/kv/c2?acquire={grown}", "held")
+        self.call("DELALL", "consul/*")
+        put(self.member, f"/v1/session/destroy/{self.lock(self.member, 'b2', Behavior='delete')}")
+        self.roll_back(good)
+        self.assertEqual(self.sessions(), {intact})
+        holders = [self.holder(name) for name in ("a", "released", "b", "b2", "c")]
+        self.assertEqual(holders, [intact, None, None, None, None])
+
+    def test_a_semaphore_keeps_its_holders(self):
+        def admit(session):
+            put(self.member, "/v1/kv/sem/.lock?flags=7", {"Limit": 1, "Holders": {session: True}})
+
+        def holders():
+            return list(self.member.get("/v1/kv/sem/.lock?raw").json["Holders"])
+
+        first, second = (self.member.put("/v1/session/create", {}).json["ID"] for _ in range(2))
+        for session in (first, second):
+            put(self.member, f"/v1/kv/sem/{session}?acquire={session}", "contender")
+        admit(first)
+        early = self.newest()
+        admit(second)
+        late = self.newest()
+        for prefix in ("", "consul/kv/sem/.lock"):
+            self.assertEqual(left_out(self.roll_back(early, prefix)), ["consul/kv/sem/.lock"])
+        self.assertEqual(holders(), [second])
+        self.call("FLUSHALL")
+        self.roll_back(late)
+        self.assertEqual((holders(), self.sessions()), ([second], {first, second}))
+        self.call("FLUSHALL")
+        self.roll_back(early)
+        self.assertEqual((holders(), self.sessions()), ([first], set()))
+
     def test_the_instances_of_a_dead_member_return_as_critical(self):
         own = {"agent": True, "id": "1", "address": "192.0.2.2", "server_port": 6379}
         self.call("SET", "reg/_nodes/m", json.dumps({"consul": own, "checks": [HEARTBEAT]}))
@@ -107,6 +207,26 @@ class FromHistory(Rollbacks, ArchiveCase):
     def source(self):
         return ()
 
+    def test_keys_that_name_no_session_are_ordinary(self):
+        # A Consul port would remove these keys as the remains of sessions.
+        server = self.enterContext(harness.running("kvorum"))
+        call = self.enterContext(server.client()).call
+        call("MSET", "consul/lease/car", "good", "consul/held/mail", "good")
+        good = call("FETCH", "none")[0].decode()
+        call("DEL", "consul/lease/car")
+        call("SET", "consul/held/mail", "bad")
+        self.kvorum("rollback", "--prefix", "consul/", good, "--nodes", f"127.0.0.1:{server.port}")
+        self.assertEqual(call("MGET", "consul/lease/car", "consul/held/mail"), [b"good", b"good"])
+
+    def test_a_deleted_value_with_a_ttl_is_an_obstacle_unless_it_was_an_instance(self):
+        self.call("SET", "reg/bill/token", "abc", "EX", 600)
+        self.call("SET", "reg/web/stopped", "h:1", "EX", 600)
+        good = self.newest()
+        self.call("DEL", "reg/bill/token", "reg/web/stopped")
+        output = self.roll_back(good, status=1)
+        self.assertIn("reg/bill/token: it had a time to live", output)
+        self.assertIn("1 of the keys cannot be restored", output)
+
 
 class FromArchive(Rollbacks, ArchiveCase):
     def setUp(self):
@@ -116,6 +236,34 @@ class FromArchive(Rollbacks, ArchiveCase):
     def source(self):
         self.wait_archived(self.member.server)
         return ("--archive", self.archive)
+
+    def test_deleted_values_with_a_ttl_return_unless_they_were_instances(self):
+        self.call("SET", "reg/bill/token", "abc", "EX", 600)
+        self.call("RPUSH", "reg/mail/queue", "h:1")
+        self.call("EXPIRE", "reg/mail/queue", 600)
+        self.call("HSET", "reg/web", "static", "h:1")
+        self.call("HSETEX", "reg/web", "EX", 600, "FIELDS", 2, "note", "x", "stopped", "h:2")
+        good = self.newest()
+        self.call("DELALL", "reg/*")
+        self.assertEqual(left_out(self.roll_back(good)), ["reg/web"])
+        self.assertEqual(self.call("EXISTS", "reg/bill/token", "reg/mail/queue"), 2)
+        self.assertEqual(sorted(self.call("HKEYS", "reg/web")), [b"note", b"static"])
+
+    def test_another_history_restores_values_with_equal_ids_but_no_locks(self):
+        self.call("SET", "k", "good", "EX", 600)
+        written = self.newest()
+        self.lock(self.member, "job")
+        good = self.newest()
+        self.wait_archived(self.member.server)
+        other = self.enterContext(one_node())
+        call = self.enterContext(other.server.client()).call
+        call("SET", "k", "bad", "EX", 600)
+        self.assertEqual(call("FETCH", "none")[0].decode(), written)
+        source = ("--archive", self.strands()[-1], "--nodes", f"127.0.0.1:{other.server.port}")
+        self.kvorum("rollback", "--prefix", "", good, *source)
+        self.assertEqual(call("GET", "k"), b"good")
+        self.assertNotIn("Session", other.get("/v1/kv/job").json[0])
+        self.assertEqual(other.get("/v1/session/list").json, [])
 
     def test_a_lock_that_was_only_renewed_stays(self):
         self.call("SET", "timer", "", "PX", 1000)

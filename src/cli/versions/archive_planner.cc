@@ -42,6 +42,13 @@ client::Request writing_command(const std::string& key, const ArchivedKey& then)
   return {"SET", key, then.value, "PXAT", deadline};
 }
 
+// RENEW is the only way to move a deadline without a change. The values must still be compared,
+// because the id may be of another history.
+bool may_be_renewed(const ArchivedKey& then, const ListedKey* now) {
+  return now != nullptr && now->expires && then.deadline != 0 && then.is_string &&
+         now->modified == then.modified;
+}
+
 // The key has another type, or has grown too large for a reply. It can still be replaced.
 bool is_due_to_value(const resp::Value& error) {
   return client::classify(error.text).kind == client::ErrorKind::kWrongType ||
@@ -93,26 +100,31 @@ class ArchivePlanner {
     for (const auto& [key, now] : listing->keys) {
       if (!archived_.contains(key)) changes[key] = {client::Request{"DEL", key}};
     }
+    const auto is_due = [&](const ArchivedKey& then) {
+      return then.deadline != 0 && then.deadline <= cluster->time;
+    };
     for (const auto& [key, then] : archived_) {
       const ListedKey* now = listing->find(key);
-      const bool is_due = then.deadline != 0 && then.deadline <= cluster->time;
-      // RENEW is the only way to move a deadline without a change.
-      const bool is_renewed = now != nullptr && now->expires && then.deadline != 0 &&
-                              then.is_string && now->modified == then.modified;
-      if (is_due && now != nullptr && !is_renewed) changes[key] = {client::Request{"DEL", key}};
-      if (!is_due && !is_renewed) wanted.push_back(key);
+      if (!is_due(then) || may_be_renewed(then, now)) {
+        wanted.push_back(key);
+      } else if (now != nullptr) {
+        changes[key] = {client::Request{"DEL", key}};
+      }
     }
     if (const auto compared = compare(wanted, *listing); !compared)
       return tl::unexpected(compared.error());
     for (const std::string& key : wanted) {
-      if (listing->find(key) == nullptr || compared_.at(key).differs)
-        changes[key] = {writing_command(key, archived_.at(key))};
+      if (listing->find(key) != nullptr && !compared_.at(key).differs) continue;
+      const ArchivedKey& then = archived_.at(key);
+      changes[key] = {is_due(then) ? client::Request{"DEL", key} : writing_command(key, then)};
     }
     if (live->awaits_heartbeat(changes) && !std::exchange(has_waited_, true)) {
       client::wait_readable({}, now() + LiveKeys::kHeartbeatPatience);
       return std::nullopt;
     }
-    const RollbackPlan plan(rollback_, *listing, *live, std::move(changes));
+    auto spared = live->spare(client_, lost_sessions_, changes);
+    if (!spared) return tl::unexpected(spared.error());
+    const RollbackPlan plan(rollback_, *listing, *live, std::move(changes), std::move(*spared));
     if (const auto fits = check_sizes(plan); !fits) return tl::unexpected(fits.error());
     return plan;
   }
@@ -137,7 +149,7 @@ class ArchivePlanner {
       if (known != compared_.end() && known->second.modified == modified) continue;
       fresh[key].modified = modified;
       reads.push_back({then.is_string ? "GET" : "DUMP", key});
-      if (now != nullptr) reads.push_back({"PEXPIRETIME", key});
+      if (now != nullptr && !may_be_renewed(then, now)) reads.push_back({"PEXPIRETIME", key});
     }
     const auto take = [&](size_t i, const resp::Value& reply) -> Expected<void> {
       if (reply.is_error() && !is_due_to_value(reply)) return refused_command(reads[i], reply);
@@ -181,6 +193,7 @@ class ArchivePlanner {
   const PrefixRollback& rollback_;
   ArchivedKeys archived_;
   std::map<std::string, Comparison> compared_;  // so a further plan reads only what has changed
+  LostSessions lost_sessions_;
   bool has_waited_ = false;
 };
 

@@ -105,18 +105,14 @@ class HistoryPlanner {
     return {};
   }
 
-  Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing,
-                                                 const LiveKeys& live) const {
+  Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing, const LiveKeys& live) {
     KeyChanges changes;
     size_t obstacles = 0;
-    size_t left_out = 0;
     for (const auto& [key, past] : changed_) {
       Result<std::vector<client::Request>> commands =
           past.restoring_commands(key, listing.find(key));
-      if (!commands && live.keeps(key)) continue;
-      if (!commands &&
-          live.can_do_without(key, commands.error().message == KeyPast::kHadDeadline)) {
-        ++left_out;
+      if (!commands && live.can_do_without(key, past.old_elements())) {
+        changes[key] = {};
         continue;
       }
       if (!commands && ++obstacles <= kObstaclesShownMax) {
@@ -124,12 +120,14 @@ class HistoryPlanner {
       }
       if (commands && !commands->empty()) changes[key] = std::move(*commands);
     }
-    RollbackPlan plan(rollback_, listing, live, std::move(changes));
-    plan.left_out += left_out;
-    if (obstacles == 0) return plan;
-    return own_failure(fmt::format(
-        "{} of the keys cannot be restored to {}: use --archive, or leave them out with --keep",
-        obstacles, rollback_.moment));
+    if (obstacles > 0) {
+      return own_failure(fmt::format(
+          "{} of the keys cannot be restored to {}: use --archive, or leave them out with --keep",
+          obstacles, rollback_.moment));
+    }
+    auto spared = live.spare(client_, lost_sessions_, changes);
+    if (!spared) return tl::unexpected(spared.error());
+    return RollbackPlan(rollback_, listing, live, std::move(changes), std::move(*spared));
   }
 
   client::Remote& client_;
@@ -140,6 +138,7 @@ class HistoryPlanner {
   std::map<std::string, EventId> last_changes_;
   bool needs_whole_history_ = false;
   std::map<std::string, KeyPast> changed_;  // since the target
+  LostSessions lost_sessions_;
 };
 
 }  // namespace

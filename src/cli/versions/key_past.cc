@@ -75,6 +75,25 @@ KeyPast::Step step_of(const HistoryEntry& entry) {
   return step;
 }
 
+bool is_known(const KeyContent& content) {
+  return content.type != KeyContent::Type::kCompacted &&
+         content.type != KeyContent::Type::kUnrecorded;
+}
+
+// `earlier` is newest first.
+KeyContent content_after(bool starts_missing, const std::vector<KeyPast::Step>& earlier,
+                         const ReplacedContent& replaced) {
+  KeyContent then{.type =
+                      starts_missing ? KeyContent::Type::kMissing : KeyContent::Type::kCompacted};
+  for (auto step = earlier.rbegin(); step != earlier.rend(); ++step) then.apply(*step);
+  if (!is_known(then) && !replaced.lost_deadline &&
+      replaced.type != ReplacedContent::Type::kUnknown) {
+    then = content_from(replaced);
+  }
+  then.expires |= replaced.had_deadline.value_or(false);
+  return then;
+}
+
 // Elements are added first, so that the key keeps existing, and keeps its deadline.
 std::vector<client::Request> commands_for_elements(const std::string& key, const KeyContent& then,
                                                    const KeyContent& now) {
@@ -166,14 +185,11 @@ void KeyPast::end_earlier(bool complete) {
 Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::string& key,
                                                                  const ListedKey* now) const {
   using Type = KeyContent::Type;
-  KeyContent then{.type = starts_missing_ ? Type::kMissing : Type::kCompacted};
-  for (auto step = earlier_.rbegin(); step != earlier_.rend(); ++step) then.apply(*step);
-  const auto had_deadline = [] { return fail("{}", kHadDeadline); };
-  if (then.type == Type::kCompacted || then.type == Type::kUnrecorded) {
-    if (replaced_.lost_deadline) return had_deadline();
-    if (replaced_.type != ReplacedContent::Type::kUnknown) then = content_from(replaced_);
-  }
-  then.expires |= replaced_.had_deadline.value_or(false);
+  const KeyContent then = content_after(starts_missing_, earlier_, replaced_);
+  const auto had_deadline = [] {
+    return fail("it had a time to live, which the history does not record");
+  };
+  if (!is_known(then) && replaced_.lost_deadline) return had_deadline();
   if (then.type == Type::kCompacted) {
     return fail(
         "the history no longer has its old value, and did not record it with the change, as when "
@@ -199,6 +215,21 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
   if (now == nullptr) present = {.type = Type::kMissing};
   present.expires = now != nullptr && now->expires;
   return commands_between(key, then, present, keeps_deadline);
+}
+
+KeyElements KeyPast::old_elements() const {
+  using enum client::Record::Holder;
+  const KeyContent then = content_after(starts_missing_, earlier_, replaced_);
+  if (then.type == KeyContent::Type::kString) return {{kString, "", then.text, then.expires}};
+  KeyElements elements;
+  for (const auto& [name, value] : then.elements) {
+    // The history also says that a hash had a deadline if only some of its fields had one.
+    const bool expires =
+        then.expiring_fields.empty() ? then.expires : then.expiring_fields.contains(name);
+    if (then.type == KeyContent::Type::kHash) elements.push_back({kField, name, value, expires});
+    if (then.type == KeyContent::Type::kSet) elements.push_back({kMember, "", name, expires});
+  }
+  return elements;
 }
 
 }  // namespace kvorum::cli

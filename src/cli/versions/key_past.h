@@ -4,10 +4,10 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 #include <vector>
 
 #include "cli/versions/history.h"
+#include "cli/versions/key_elements.h"
 #include "cli/versions/replaced_content.h"
 #include "cli/versions/rollback_plan.h"
 #include "client/change.h"
@@ -16,10 +16,6 @@ namespace kvorum::cli {
 
 class KeyPast {
  public:
-  // One of the failures of restoring_commands().
-  static constexpr std::string_view kHadDeadline =
-      "it had a time to live, which the history does not record";
-
   // The changes after the id, oldest first.
   void add_later(const HistoryEntry& entry);
   // Then those up to the id, newest first, for as long as needs_earlier().
@@ -34,6 +30,8 @@ class KeyPast {
   // No commands if the key is as it was. Fails with the reason why it cannot be restored.
   Result<std::vector<client::Request>> restoring_commands(const std::string& key,
                                                           const ListedKey* now) const;
+  // Empty if the history does not tell. If the key exists, unchanged elements may be missing.
+  KeyElements old_elements() const;
 
   // A change as it affects a copy of the key.
   struct Step {

@@ -1,12 +1,12 @@
 #include "cli/versions/live_keys.h"
 
 #include <algorithm>
+#include <cctype>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "cli/versions/history.h"
 #include "client/event.h"
-#include "rdb/codec.h"
 
 namespace kvorum::cli {
 
@@ -16,7 +16,8 @@ using client::Expected;
 using Commands = std::vector<client::Request>;
 
 constexpr size_t kLiveKeysPerPage = 5000;
-constexpr size_t kSessionIdBytesMax = 64;
+constexpr std::string_view kSessionIdForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+constexpr std::string_view kCheckerPath = "_health/_checker";
 
 // Longer strings and elements come as null.
 Expected<void> visit_keys(client::Remote& client, const std::string& prefix, size_t value_bytes_max,
@@ -46,18 +47,27 @@ bool prefixes_overlap(std::string_view a, std::string_view b) {
   return a.starts_with(b) || b.starts_with(a);
 }
 
-// The fields that the commands write.
-std::vector<rdb::Field> written_fields(const Commands& commands) {
-  std::vector<rdb::Field> fields;
-  for (const client::Request& command : commands) {
-    if (command[0] == "HSET") fields.push_back({command[2], command[3]});
-    if (command[0] != "RESTORE") continue;
-    std::optional<rdb::Value> value = rdb::decode(command[3]);
-    if (auto* hash = value ? std::get_if<rdb::Hash>(&*value) : nullptr) {
-      fields = std::move(hash->fields);
-    }
-  }
-  return fields;
+bool is_session_id(std::string_view text) {
+  return std::ranges::equal(text, kSessionIdForm, [](unsigned char c, char form) {
+    return form == '-' ? c == '-' : std::isxdigit(c) != 0;
+  });
+}
+
+// Empty if the entry is free.
+std::string holder_in(const KeyElements& entry) {
+  const std::string holder = element_value(entry, "session");
+  return is_session_id(holder) ? holder : "";
+}
+
+// With its slash.
+std::string key_folder(const std::string& key) {
+  return key.substr(0, key.rfind('/') + 1);
+}
+
+// Nothing unless the entry is that of a contender.
+std::optional<std::string> semaphore_for(const std::string& key, const std::string& holder) {
+  if (key != key_folder(key) + holder) return std::nullopt;
+  return key_folder(key).append(kSemaphoreEntry);
 }
 
 // Empty unless the commands write a string.
@@ -66,14 +76,7 @@ std::string_view written_text(const Commands& commands) {
 }
 
 bool writes_deadline(const Commands& commands) {
-  const client::Request& last = commands.back();
-  return (last[0] == "SET" && last.size() > 4) || (last[0] == "RESTORE" && last[2] != "0");
-}
-
-std::string written_holder(const Commands& commands) {
-  const std::vector<rdb::Field> fields = written_fields(commands);
-  const auto holder = std::ranges::find(fields, "session", &rdb::Field::name);
-  return holder == fields.end() ? "" : holder->value;
+  return commands.back()[0] == "SET" && commands.back().size() > 4;
 }
 
 // 0 for a session without a TTL.
@@ -94,11 +97,16 @@ bool is_member_node(const client::Record& record) {
 Expected<LiveKeys> LiveKeys::read(client::Remote& client, const std::string& prefix) {
   std::string services_prefix = "services/";
   std::string consul_prefix = "consul/";
+  std::string instances = "auto";
   Expected<void> read = read_option(client, "services.prefix", services_prefix);
+  if (read) read = read_option(client, "services.instances", instances);
   if (read) read = read_option(client, "consul.prefix", consul_prefix);
   LiveKeys live;
   live.layout_ = {services_prefix, InstanceRule::kAuto, "kvorum"};
-  const std::vector<std::string> registries = client::registry_prefixes(services_prefix);
+  if (instances == "plain") live.layout_.rule = InstanceRule::kPlain;
+  if (instances == "all") live.layout_.rule = InstanceRule::kAll;
+  const std::vector<std::string> registries =
+      client::registry_prefixes(services_prefix, live.layout_.rule);
   const auto is_affected = [&](const std::string& each) { return prefixes_overlap(each, prefix); };
   if (read && std::ranges::any_of(registries, is_affected)) {
     live.registries_ = registries;
@@ -113,18 +121,19 @@ Expected<LiveKeys> LiveKeys::read(client::Remote& client, const std::string& pre
 
 Expected<void> LiveKeys::read_registry(client::Remote& client) {
   std::set<std::string> reporting;  // the places whose TTL checks have a current report
+  std::set<std::string> registered;
   const auto take = [&](const client::Entry& entry) {
     existing_.insert(entry.key);
-    if (const std::optional<State> state = state_of(entry.key)) {
+    if (const std::optional<State> state = state_of(entry.key); state && entry.type == "string") {
       live_.insert(entry.key);
       if (entry.ttl_ms >= 0 && state->leaf != client::kAgentCheck) reporting.insert(state->place);
       return;
     }
-    bool is_live = entry.ttl_ms >= 0 && is_registration(entry.key, entry.value.text);
-    for (const resp::Value& element : entry.value.elements) {
-      if (entry.type != "hash") break;
-      const client::Field field(element);
-      is_live |= field.ttl_ms >= 0 && is_registration(entry.key, field.value);
+    bool is_live = false;
+    for (const KeyElement& element : fetched_elements(entry)) {
+      if (!is_registered(entry.key, element)) continue;
+      registered.insert(entry.key);
+      is_live |= element.expires;
     }
     const auto record = record_of(entry.key, entry.value.text);
     if (record != nullptr && is_member_node(*record)) member_nodes_.insert(entry.key);
@@ -138,30 +147,30 @@ Expected<void> LiveKeys::read_registry(client::Remote& client) {
   }
   for (const std::string& place : reporting) {
     // The place may be a field of a hash.
-    const std::string key = existing_.contains(place) ? place : place.substr(0, place.rfind('/'));
-    if (existing_.contains(key)) live_.insert(key);
+    const std::string key = registered.contains(place) ? place : place.substr(0, place.rfind('/'));
+    if (registered.contains(key)) live_.insert(key);
   }
   return {};
 }
 
 Expected<void> LiveKeys::read_sessions(client::Remote& client, const std::string& prefix) {
-  Expected<void> read =
-      visit_keys(client, *consul_prefix_ + "session/", 1, [this](const client::Entry& entry) {
-        existing_.insert(entry.key);
-        live_.insert(entry.key);
-      });
-  const std::string entries = *consul_prefix_ + "kv/";
-  if (!read || !prefixes_overlap(entries, prefix)) return read;
-  return visit_keys(client, std::max(entries, prefix), kSessionIdBytesMax,
-                    [this](const client::Entry& entry) {
-                      existing_.insert(entry.key);
-                      if (entry.type != "hash") return;
-                      for (const resp::Value& element : entry.value.elements) {
-                        const client::Field field(element);
-                        if (field.name == "session" && !field.value.empty())
-                          live_.insert(entry.key);
-                      }
-                    });
+  std::set<std::string> semaphores;  // that have contenders
+  const auto take = [&](const client::Entry& entry) {
+    existing_.insert(entry.key);
+    const KeyElements elements = fetched_elements(entry);
+    if (elements.size() == 1 && is_transient(entry.key, elements[0])) live_.insert(entry.key);
+    const std::string holder = name_in("kv/", entry.key) ? holder_in(elements) : "";
+    if (holder.empty()) return;
+    live_.insert(entry.key);
+    if (const auto semaphore = semaphore_for(entry.key, holder)) semaphores.insert(*semaphore);
+  };
+  // The whole folder, because the prefix may cover a semaphore without its contenders.
+  Expected<void> read = visit_keys(client, std::max(*consul_prefix_, key_folder(prefix)),
+                                   kSessionIdForm.size(), take);
+  for (const std::string& key : semaphores) {
+    if (existing_.contains(key)) live_.insert(key);
+  }
+  return read;
 }
 
 // Names
@@ -177,8 +186,8 @@ std::optional<LiveKeys::State> LiveKeys::state_of(std::string_view key) const {
   const std::optional<size_t> bytes = prefix_bytes_of(key);
   if (!bytes || !key.substr(*bytes).starts_with(client::kHealthFolder)) return std::nullopt;
   const auto path = client::HealthPath::parse(key.substr(*bytes));
-  if (!path) return State{};  // the leader's own key
-  if (path->leaf == client::kMaintenanceLeaf) return std::nullopt;
+  if (key.substr(*bytes) == kCheckerPath) return State{};  // the leader's own key
+  if (!path || path->leaf == client::kMaintenanceLeaf) return std::nullopt;
   return State{std::string(key.substr(0, *bytes)).append(path->subject), path->leaf};
 }
 
@@ -188,12 +197,24 @@ std::unique_ptr<client::Record> LiveKeys::record_of(const std::string& key,
   return bytes && !value.empty() ? client::Record::parse(layout_, {key, *bytes, value}) : nullptr;
 }
 
-// Without a prefix, the registry shares its keys with all other data.
-bool LiveKeys::is_registration(const std::string& key, std::string_view value) const {
+bool LiveKeys::is_registered(const std::string& key, const KeyElement& element) const {
   const std::optional<size_t> bytes = prefix_bytes_of(key);
   if (!bytes || std::string_view(key).substr(*bytes).starts_with(client::kHealthFolder))
     return false;
-  return !layout_.prefix.empty() || record_of(key, value) != nullptr;
+  const auto record =
+      client::Record::parse(layout_, {key, *bytes, element.value, element.holder, element.field});
+  return record != nullptr && (record->is_instance() || record->is_node());
+}
+
+bool LiveKeys::is_transient(const std::string& key, const KeyElement& element) const {
+  if (!element.expires) return false;
+  const bool is_delay = name_in("delay/", key) && element.holder == KeyElement::Holder::kString &&
+                        is_session_id(element.value);
+  return is_delay || is_registered(key, element);
+}
+
+std::string LiveKeys::consul_key(std::string_view folder, std::string_view name) const {
+  return fmt::format("{}{}{}", *consul_prefix_, folder, name);
 }
 
 std::optional<std::string> LiveKeys::name_in(std::string_view folder,
@@ -206,12 +227,18 @@ std::optional<std::string> LiveKeys::name_in(std::string_view folder,
 // Deciding
 
 bool LiveKeys::keeps(const std::string& key) const {
-  if (live_.contains(key)) return true;
-  return name_in("lease/", key) || name_in("held/", key) || name_in("delay/", key);
+  const auto is_of_session = [&](std::string_view folder) {
+    return is_session_id(name_in(folder, key).value_or(""));
+  };
+  return live_.contains(key) || is_of_session("session/") || is_of_session("lease/") ||
+         is_of_session("held/");
 }
 
-bool LiveKeys::can_do_without(const std::string& key, bool had_deadline) const {
-  return state_of(key) || (had_deadline && !existing_.contains(key) && is_registration(key, ""));
+bool LiveKeys::can_do_without(const std::string& key, const KeyElements& then) const {
+  if (keeps(key)) return true;
+  if (existing_.contains(key)) return false;
+  const auto transient = [&](const KeyElement& element) { return is_transient(key, element); };
+  return state_of(key) || (!then.empty() && std::ranges::all_of(then, transient));
 }
 
 bool LiveKeys::awaits_heartbeat(const KeyChanges& changes) const {
@@ -222,20 +249,53 @@ bool LiveKeys::awaits_heartbeat(const KeyChanges& changes) const {
   });
 }
 
-void LiveKeys::spare(KeyChanges& changes) const {
-  drop_replaced_sessions(changes);
-  std::erase_if(changes, [this](const auto& change) { return keeps(change.first); });
+Expected<std::set<std::string>> LiveKeys::spare(client::Remote& client, LostSessions& lost,
+                                                KeyChanges& changes) const {
+  std::set<std::string> wanted;
+  std::map<std::string, std::string> records;
+  for (const auto& [key, commands] : changes) {
+    wanted.insert(key);
+    const std::string id = name_in("session/", key).value_or("");
+    if (is_session_id(id) && !existing_.contains(key) && !commands.empty())
+      records[id] = written_text(commands);
+  }
+  if (!records.empty()) {
+    if (auto read = lost.read(client, *consul_prefix_); !read) return tl::unexpected(read.error());
+  }
+  std::erase_if(
+      changes, [this](const auto& change) { return change.second.empty() || keeps(change.first); });
+  std::set<std::string> left_out;
+  spare_transient(changes, left_out);
   spare_registry(changes);
-  spare_sessions(changes);
+  restore_sessions(records, lost, changes, left_out);
+  for (const std::string& key : wanted) {
+    if (!changes.contains(key)) left_out.insert(key);
+  }
+  return left_out;
 }
 
-// For a key that is no state. `kvorum agent` publishes its records again by itself, and so does
-// whoever registers with a TTL. A member has its records only here.
+// Whoever registers with a TTL does so again if it is still alive.
+void LiveKeys::spare_transient(KeyChanges& changes, std::set<std::string>& left_out) const {
+  for (auto& [key, commands] : changes) {
+    if (existing_.contains(key) || !(prefix_bytes_of(key) || name_in("delay/", key))) continue;
+    const KeyElements elements = written_elements(commands);
+    size_t removed = 0;
+    for (const KeyElement& element : elements) {
+      if (!is_transient(key, element)) continue;
+      const bool is_member = element.holder == KeyElement::Holder::kMember;
+      commands.push_back(
+          {is_member ? "SREM" : "HDEL", key, is_member ? element.value : element.field});
+      left_out.insert(key);
+      if (++removed == elements.size()) commands.clear();
+    }
+  }
+  std::erase_if(changes, [](const auto& change) { return change.second.empty(); });
+}
+
+// For a key that is no state. `kvorum agent` publishes its records again by itself. A member has
+// its records only here.
 bool LiveKeys::may_restore(const std::string& key, const KeyChanges& changes) const {
-  const Commands& commands = changes.at(key);
-  const std::string_view value = written_text(commands);
-  if (writes_deadline(commands) && is_registration(key, value)) return false;
-  const auto record = record_of(key, value);
+  const auto record = record_of(key, written_text(changes.at(key)));
   if (record != nullptr && is_member_node(*record)) return true;
   if (member_nodes_.contains(key)) return false;
   if (record == nullptr || !record->is_of_agent) return true;
@@ -251,18 +311,8 @@ bool LiveKeys::may_restore(const std::string& key, const KeyChanges& changes) co
 
 void LiveKeys::spare_registry(KeyChanges& changes) const {
   for (auto each = changes.begin(); each != changes.end();) {
-    auto& [key, commands] = *each;
-    if (!prefix_bytes_of(key) || state_of(key)) {
-      ++each;
-    } else if (!may_restore(key, changes)) {
-      each = changes.erase(each);
-    } else {
-      for (const rdb::Field& field : written_fields(commands)) {
-        if (field.deadline == 0 || !is_registration(key, field.value)) continue;
-        commands.push_back({"HDEL", key, field.name});
-      }
-      ++each;
-    }
+    const bool stays = state_of(each->first) || may_restore(each->first, changes);
+    each = stays ? std::next(each) : changes.erase(each);
   }
   // A missing state returns only with its owner, so that the sessions which need its check last.
   const auto is_written = [&changes](const std::string& key) {
@@ -271,7 +321,7 @@ void LiveKeys::spare_registry(KeyChanges& changes) const {
   };
   std::erase_if(changes, [&](const auto& change) {
     const std::optional<State> state = state_of(change.first);
-    if (!state) return false;
+    if (!state || change.second.back()[0] != "SET") return false;
     const bool is_heartbeat = state->leaf == client::kAgentCheck && writes_deadline(change.second);
     if (state->place.empty() || is_heartbeat) return true;
     return !is_written(state->place) &&
@@ -279,44 +329,52 @@ void LiveKeys::spare_registry(KeyChanges& changes) const {
   });
 }
 
-// If an entry still exists, its old session has given up the lock or has ended in the ordinary way.
-void LiveKeys::drop_replaced_sessions(KeyChanges& changes) const {
-  for (const auto& [key, commands] : changes) {
-    const std::string holder =
-        name_in("kv/", key) && existing_.contains(key) ? written_holder(commands) : "";
-    if (!holder.empty()) changes.erase(*consul_prefix_ + "session/" + holder);
-  }
+// A client takes a living session as proof that it still has all its locks and semaphores.
+bool LiveKeys::may_return(const std::string& id, const std::set<std::string>& locks,
+                          const LostSessions& lost, const KeyChanges& changes) const {
+  const auto restored = [&](const std::string& key) {
+    const auto change = changes.find(key);
+    return change == changes.end() || existing_.contains(key) ? KeyElements()
+                                                              : written_elements(change->second);
+  };
+  return !locks.empty() && std::ranges::all_of(locks, [&](const std::string& key) {
+    if (!name_in("kv/", key) || holder_in(restored(key)) != id) return false;
+    const std::optional<std::string> semaphore = semaphore_for(key, id);
+    if (!semaphore) return true;
+    const KeyElements list = restored(*semaphore);
+    return lost.semaphore_of(id, *semaphore).value_or("") ==
+           element_value(list, list.size() == 1 ? list[0].field : "value");
+  });
 }
 
-// A lock returns only to a missing entry, because others may have held an existing entry since.
-void LiveKeys::spare_sessions(KeyChanges& changes) const {
-  if (!consul_prefix_) return;
-  const auto key_in = [this](std::string_view folder, std::string_view name) {
-    return fmt::format("{}{}{}", *consul_prefix_, folder, name);
-  };
-  std::map<std::string, std::string> holders;  // by the key of the entry
-  for (const auto& [key, commands] : changes) {
-    std::string holder = name_in("kv/", key) ? written_holder(commands) : "";
-    if (!holder.empty()) holders[key] = std::move(holder);
+// All other entries return free.
+void LiveKeys::restore_sessions(const std::map<std::string, std::string>& records,
+                                const LostSessions& lost, KeyChanges& changes,
+                                std::set<std::string>& left_out) const {
+  std::set<std::string> held;
+  for (const auto& [id, record] : records) {
+    const std::string lease_ms = std::to_string(lease_ms_of(record));
+    const std::set<std::string> locks = lost.locks_of(id, lease_ms != "0");
+    if (!may_return(id, locks, lost, changes)) continue;
+    const auto add = [&](const client::Request& command) {
+      changes[command[1]].push_back(command);
+    };
+    add({"SET", consul_key("session/", id), record});
+    // Nobody could renew the session while it was missing, so its TTL starts again.
+    if (lease_ms != "0") add({"SET", consul_key("lease/", id), lease_ms, "PX", lease_ms});
+    for (const std::string& key : locks)
+      add({"SADD", consul_key("held/", id), *name_in("kv/", key)});
+    held.insert(locks.begin(), locks.end());
   }
-  for (const auto& [key, holder] : holders) {
-    const std::string session = key_in("session/", holder);
-    if (!existing_.contains(key) && (existing_.contains(session) || changes.contains(session))) {
-      changes[key_in("held/", holder)].push_back(
-          {"SADD", key_in("held/", holder), *name_in("kv/", key)});
-      continue;
-    }
-    std::erase(changes[key], client::Request{"HSET", key, "session", holder});
-    changes[key].push_back({"HSET", key, "session", ""});
+  for (auto& [key, commands] : changes) {
+    if (!name_in("kv/", key) || held.contains(key)) continue;
+    const std::string holder = holder_in(written_elements(commands));
+    if (holder.empty()) continue;
+    left_out.insert(key);
+    std::erase(commands, client::Request{"HSET", key, "session", holder});
+    if (!commands.empty()) commands.push_back({"HSET", key, "session", ""});
   }
-  // Nobody could renew a session while it was missing, so its TTL starts again.
-  for (const auto& [key, commands] : changes) {
-    const std::optional<std::string> id = name_in("session/", key);
-    const std::string lease_ms = std::to_string(id ? lease_ms_of(written_text(commands)) : 0);
-    if (lease_ms == "0") continue;
-    changes[key_in("lease/", *id)] = {
-        client::Request{"SET", key_in("lease/", *id), lease_ms, "PX", lease_ms}};
-  }
+  std::erase_if(changes, [](const auto& change) { return change.second.empty(); });
 }
 
 }  // namespace kvorum::cli

@@ -11,13 +11,14 @@
 #include <vector>
 
 #include "cli/deadline.h"
-#include "client/fetch.h"
+#include "cli/versions/key_elements.h"
+#include "cli/versions/lost_sessions.h"
 #include "client/registry/record.h"
 #include "client/remote.h"
 
 namespace kvorum::cli {
 
-// The commands that would restore each key.
+// The commands that would restore each key. None if LiveKeys::can_do_without() the key.
 using KeyChanges = std::map<std::string, std::vector<client::Request>>;
 
 class LiveKeys {
@@ -32,14 +33,16 @@ class LiveKeys {
 
   // The key stays as it is, whatever it was before.
   bool keeps(const std::string& key) const;
-  // For a key whose old content is not known. True if it would not have been restored anyway.
-  bool can_do_without(const std::string& key, bool had_deadline) const;
+  // For a key that the history cannot restore. True if it would not have been restored anyway.
+  // `then` is empty if its old content is not known.
+  bool can_do_without(const std::string& key, const KeyElements& then) const;
   // Whether a heartbeat is missing that would not have expired yet. Its agent may be about to
   // write it again, and the sessions of its node need it.
   bool awaits_heartbeat(const KeyChanges& changes) const;
-  // Removes the changes that would harm a live key or revive a dead machine. Adds those that
-  // restored sessions need.
-  void spare(KeyChanges& changes) const;
+  // Removes the changes that would harm a live key or revive a dead machine or session, and returns
+  // their keys. Adds the changes that restored sessions need.
+  client::Expected<std::set<std::string>> spare(client::Remote& client, LostSessions& lost,
+                                                KeyChanges& changes) const;
 
  private:
   // A state of a check, and the key or field of its owner.
@@ -55,13 +58,21 @@ class LiveKeys {
   // Nothing for a maintenance, which an operator has decided.
   std::optional<State> state_of(std::string_view key) const;
   std::unique_ptr<client::Record> record_of(const std::string& key, std::string_view value) const;
-  bool is_registration(const std::string& key, std::string_view value) const;
+  // Whether the registry reads the element as an instance or a node.
+  bool is_registered(const std::string& key, const KeyElement& element) const;
+  // Whether its program or session keeps the element from expiring.
+  bool is_transient(const std::string& key, const KeyElement& element) const;
   // What follows consul.prefix and the folder.
   std::optional<std::string> name_in(std::string_view folder, const std::string& key) const;
+  std::string consul_key(std::string_view folder, std::string_view name) const;
   bool may_restore(const std::string& key, const KeyChanges& changes) const;
+  void spare_transient(KeyChanges& changes, std::set<std::string>& left_out) const;
   void spare_registry(KeyChanges& changes) const;
-  void drop_replaced_sessions(KeyChanges& changes) const;
-  void spare_sessions(KeyChanges& changes) const;
+  bool may_return(const std::string& id, const std::set<std::string>& locks,
+                  const LostSessions& lost, const KeyChanges& changes) const;
+  // `records` are those of the missing sessions, by their ids.
+  void restore_sessions(const std::map<std::string, std::string>& records, const LostSessions& lost,
+                        KeyChanges& changes, std::set<std::string>& left_out) const;
 
   client::RegistryLayout layout_;
   std::vector<std::string> registries_;  // the spellings of its prefix; none if it is not affected

@@ -10,6 +10,7 @@ namespace {
 using client::Expected;
 
 constexpr int kRollbackConflictsMax = 50;
+constexpr size_t kLeftOutShownMax = 5;
 constexpr Millis kRollbackRetryPause{100};
 
 // Nothing is pipelined behind MULTI: if it were denied, the commands would run one by one.
@@ -51,14 +52,24 @@ Status require_no_error(const RollbackPlan& plan, const std::vector<resp::Value>
                     failed);
 }
 
+void report_left_out(const std::set<std::string>& keys, bool names_all) {
+  if (keys.empty()) return;
+  size_t shown = 0;
+  for (const std::string& key : keys) {
+    if (!names_all && shown == kLeftOutShownMax) break;
+    report("left out: " + printable(key));
+    ++shown;
+  }
+  report(fmt::format("{} {} left out because of machines and sessions that run or have ended{}",
+                     keys.size(), keys.size() == 1 ? "change is" : "changes are",
+                     shown < keys.size() ? "; --dry-run names them all" : ""));
+}
+
 Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
   for (const client::Request& command : plan.commands) {
     if (Status printed = print_line(shown_command(command)); !printed) return printed;
   }
-  if (plan.left_out > 0) {
-    report(fmt::format("{} of the keys are left to the machines and sessions that maintain them",
-                       plan.left_out));
-  }
+  report_left_out(plan.left_out, rollback.dry_run);
   if (plan.keys == 0 && rollback.prefix.ends_with('*'))
     report("a prefix is no pattern: leave out the *");
   return print_line(

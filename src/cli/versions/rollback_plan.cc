@@ -87,13 +87,12 @@ Expected<LiveKeys> read_live_keys(client::Remote& client, const PrefixRollback& 
 }
 
 RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing,
-                           const LiveKeys& live, KeyChanges changes) {
-  live.spare(changes);
+                           const LiveKeys& live, KeyChanges changes, std::set<std::string> spared)
+    : left_out(std::move(spared)) {
   std::set<std::string> untouched(rollback.kept.begin(), rollback.kept.end());
   for (const std::string& kept : rollback.kept) changes.erase(kept);
   for (const auto& [key, now] : listing.keys) {
-    if (live.keeps(key) && !changes.contains(key))
-      left_out += untouched.insert(key).second ? 1U : 0U;
+    if (live.keeps(key) && !changes.contains(key)) untouched.insert(key);
   }
   KeyBounds rest = KeySelection::of_glob(rollback.pattern()).bounds();
   if (rollback.only_key) rest = {rollback.prefix, rollback.prefix + '\0'};

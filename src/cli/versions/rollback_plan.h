@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,14 +52,14 @@ client::Expected<KeyListing> list_keys(client::Remote& client, const PrefixRollb
 client::Expected<LiveKeys> read_live_keys(client::Remote& client, const PrefixRollback& rollback);
 
 struct RollbackPlan {
-  // Leaves out the changes that would harm live keys.
+  // `changes` and `spared` are the results of LiveKeys::spare().
   RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing, const LiveKeys& live,
-               KeyChanges changes);
+               KeyChanges changes, std::set<std::string> spared);
 
   std::vector<client::Request> conditions;  // for the ranges between the keys that are kept
   std::vector<client::Request> commands;
   size_t keys = 0;
-  size_t left_out = 0;  // keys that LiveKeys has spared
+  std::set<std::string> left_out;  // keys whose change is left out, wholly or in part
 };
 
 // Called again if the keys change, or a node fails. nullopt: they have changed meanwhile.

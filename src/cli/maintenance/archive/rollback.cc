@@ -45,22 +45,21 @@ std::optional<cli::ArchivedKey> archived_key(command::Keyspace& keys,
 cli::ArchivedKeys keys_with_prefix(storage::View& view, const cli::ArchiveQuery& query) {
   command::Keyspace keys(view, query.now, 0);
   cli::ArchivedKeys found;
-  keys.keys().for_each(
-      query.database, query.prefix, [&](std::string_view name, const storage::Record& stored) {
-        std::string copied_name(name);
-        const storage::KeyHeader header = stored.header;
-        // A key that is due may have been renewed since.
-        std::optional<cli::ArchivedKey> key =
-            keys.due(header)
-                ? cli::ArchivedKey{.deadline = header.deadline,
-                                   .is_string = header.type == storage::ValueType::kString,
-                                   .value = {}}
-                : archived_key(keys, keys.keys().whole(stored));
-        if (!key) return true;
-        key->modified = header.modified;
-        found.emplace(std::move(copied_name), std::move(*key));
-        return true;
-      });
+  keys.keys().for_each(query.database, query.prefix,
+                       [&](std::string_view name, const storage::Record& stored) {
+                         std::string copied_name(name);
+                         const storage::KeyHeader header = stored.header;
+                         // A string that is due may have been renewed since, so its value is
+                         // needed.
+                         std::optional<cli::ArchivedKey> key =
+                             keys.due(header) && header.type != storage::ValueType::kString
+                                 ? cli::ArchivedKey{.deadline = header.deadline, .value = {}}
+                                 : archived_key(keys, keys.keys().whole(stored));
+                         if (!key) return true;
+                         key->modified = header.modified;
+                         found.emplace(std::move(copied_name), std::move(*key));
+                         return true;
+                       });
   return found;
 }
 

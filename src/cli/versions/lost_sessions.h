@@ -1,0 +1,47 @@
+// LostSessions: tells from the cluster's history which of Consul's sessions an accident has removed
+// together with their locks. If the history does not show such an accident, the session counts as
+// ended in the ordinary way. Main thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "cli/versions/history.h"
+
+namespace kvorum::cli {
+
+// The entry that lists the holders of a semaphore. Each contender locks an entry in the same
+// folder, which is named after its session.
+inline constexpr std::string_view kSemaphoreEntry = ".lock";
+
+class LostSessions {
+ public:
+  // Continues where the last call has ended.
+  client::Expected<void> read(client::Remote& client, const std::string& consul_prefix);
+
+  // The keys of the entries that the session held when it was lost. Empty if it was not lost, or if
+  // one of these entries has been used since.
+  std::set<std::string> locks_of(const std::string& id, bool has_lease) const;
+  // The value of a kSemaphoreEntry that was lost with the session, and has not been used since.
+  std::optional<std::string> semaphore_of(const std::string& id, const std::string& key) const;
+
+ private:
+  void add(const HistoryEntry& entry);
+  // Nothing unless the last change of the key has removed it, in the same revision as the
+  // record of the session, and before that record.
+  std::optional<EventId> removal_with(const std::string& id, const std::string& key) const;
+
+  std::string prefix_;
+  EventId read_through_;
+  std::map<std::string, EventId> removals_;        // of the keys that have not changed since
+  std::map<std::string, std::string> semaphores_;  // the values that were removed
+  std::map<std::string, std::string> holders_;     // of existing entries, if the history has told
+  // The entries that were removed while they were held, by session and revision.
+  std::map<std::pair<std::string, uint64_t>, std::set<std::string>> removed_locks_;
+};
+
+}  // namespace kvorum::cli
