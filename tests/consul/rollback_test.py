@@ -95,6 +95,21 @@ class Rollbacks:
         put(agent, f"/v1/session/destroy/{tied}")
         self.assertIsNone(self.holder("tied"))
 
+    def test_a_rollback_right_after_a_flush_waits_for_the_heartbeats(self):
+        tied = self.lock(self.agent("m1"), "tied")
+        good = self.newest()
+        self.call("FLUSHDB")
+        self.roll_back(good)
+        self.assertTrue(self.call("EXISTS", "reg/_health/_nodes/m1/serfHealth"))
+        self.assertEqual(self.holder("tied"), tied)
+
+    def test_a_maintenance_does_not_end(self):
+        self.call("SET", "reg/web/static", "h:2")
+        good = self.newest()
+        self.call("SET", "reg/_health/web/static/_maintenance", "")
+        self.assertEqual(left_out(self.roll_back(good)), ["reg/_health/web/static/_maintenance"])
+        self.assertEqual(ids(self.member.get(WEB + "?passing")), [])
+
     def test_ordinary_data_beside_live_keys_are_restored(self):
         keys = ("reg/bill/config/rate", "reg/bill/config/db", "consul/session/notes")
         keys += ("consul/delay/train",)

@@ -129,7 +129,7 @@ Expected<void> LiveKeys::read_registry(client::Remote& client) {
       if (entry.ttl_ms >= 0 && state->leaf != client::kAgentCheck) reporting.insert(state->place);
       return;
     }
-    bool is_live = false;
+    bool is_live = is_maintenance(entry.key);
     for (const KeyElement& element : fetched_elements(entry)) {
       if (!is_registered(entry.key, element)) continue;
       registered.insert(entry.key);
@@ -191,6 +191,12 @@ std::optional<LiveKeys::State> LiveKeys::state_of(std::string_view key) const {
   return State{std::string(key.substr(0, *bytes)).append(path->subject), path->leaf};
 }
 
+bool LiveKeys::is_maintenance(std::string_view key) const {
+  const auto path =
+      client::HealthPath::parse(key.substr(prefix_bytes_of(key).value_or(key.size())));
+  return path && path->leaf == client::kMaintenanceLeaf;
+}
+
 std::unique_ptr<client::Record> LiveKeys::record_of(const std::string& key,
                                                     std::string_view value) const {
   const std::optional<size_t> bytes = prefix_bytes_of(key);
@@ -245,7 +251,7 @@ bool LiveKeys::awaits_heartbeat(const KeyChanges& changes) const {
   return std::ranges::any_of(changes, [this](const auto& change) {
     const std::optional<State> state = state_of(change.first);
     return state && state->leaf == client::kAgentCheck && !existing_.contains(change.first) &&
-           writes_deadline(change.second);
+           (change.second.empty() || writes_deadline(change.second));
   });
 }
 

@@ -36,7 +36,7 @@ class LiveKeys {
   // For a key that the history cannot restore. True if it would not have been restored anyway.
   // `then` is empty if its old content is not known.
   bool can_do_without(const std::string& key, const KeyElements& then) const;
-  // Whether a heartbeat is missing that would not have expired yet. Its agent may be about to
+  // Whether a heartbeat is missing that may not have expired yet. Its agent may be about to
   // write it again, and the sessions of its node need it.
   bool awaits_heartbeat(const KeyChanges& changes) const;
   // Removes the changes that would harm a live key or revive a dead machine or session, and returns
@@ -57,6 +57,7 @@ class LiveKeys {
   std::optional<size_t> prefix_bytes_of(std::string_view key) const;
   // Nothing for a maintenance, which an operator has decided.
   std::optional<State> state_of(std::string_view key) const;
+  bool is_maintenance(std::string_view key) const;
   std::unique_ptr<client::Record> record_of(const std::string& key, std::string_view value) const;
   // Whether the registry reads the element as an instance or a node.
   bool is_registered(const std::string& key, const KeyElement& element) const;
