@@ -51,7 +51,7 @@ Status read_logfile(RedisReading& reading, const Directive& directive) {
 // As in Redis, each line adds save points, and an empty one removes all.
 Status read_save(RedisReading& reading, const Directive& directive) {
   const std::string earlier = reading.config.tuning_texts["save"];
-  const Status read = reading.parse(directive, directive.text());
+  Status read = reading.parse(directive, directive.text());
   if (!read || earlier.empty() || directive.text().empty()) return read;
   return reading.parse(directive, earlier + " " + directive.text());
 }

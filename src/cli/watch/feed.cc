@@ -41,7 +41,7 @@ Result<KeyValues> Feed::read_each(const std::vector<std::string>& patterns) {
 // No command reads several patterns at once. So the further keys are read before and after the
 // others. If they have changed in between, the watch repeats those changes.
 Result<KeyValues> Feed::read(const std::string& pattern, const std::vector<std::string>& further) {
-  const Result<KeyValues> before = read_each(further);
+  Result<KeyValues> before = read_each(further);
   if (!before) return before;
   Result<KeyValues> values = read(client::fetch_all(pattern));
   if (!values) return values;

@@ -191,7 +191,7 @@ Status DumpSaver::write_file(const IsWanted& is_wanted, Mark& mark, Report& repo
   if (const Status published = revision.and_then(publish); !published) {
     std::error_code error;
     std::filesystem::remove(files_.temporary_path(), error);
-    const Status failure = fail("{} was not saved: {}", name, published.error().message);
+    Status failure = fail("{} was not saved: {}", name, published.error().message);
     if (!is_wanted()) return failure;
     report.failed.store(true);
     tell_once(told_failure_, failure.error().message);
