@@ -7,7 +7,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <set>
 
+#include "base/file_text.h"
+#include "config/read_file.h"
 #include "config/redis_persistence.h"
 #include "net/fd.h"
 #include "rdb/crc64.h"
@@ -31,6 +34,21 @@ bool is_aof_part(std::string_view name, std::string_view aof_file) {
   return kind == ".base.rdb" || kind == ".base.aof" || kind == ".incr.aof";
 }
 
+// A manifest may give its parts any names. Its lines are pairs of a key and a value.
+std::set<std::string> parts_named_in(const std::filesystem::path& manifest) {
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(manifest, error)) return {};
+  const std::string text = config::read_file(manifest).value_or("");
+  std::set<std::string> names;
+  for (std::string_view rest = text; !rest.empty();) {
+    const std::vector<std::string> words = resp::split_quoted(take_line(rest));
+    for (size_t at = 0; at + 1 < words.size(); at += 2) {
+      if (words[at] == "file") names.insert(words[at + 1]);
+    }
+  }
+  return names;
+}
+
 Result<uint64_t> checksum_from(int fd, off_t offset) {
   std::string part(1 << 20, '\0');
   for (uint64_t crc = 0;;) {
@@ -49,10 +67,12 @@ std::vector<std::filesystem::path> find_aof_files(const Config::Redis& options) 
   std::vector<fs::path> files;
   const fs::path manifest = config::manifest_path(options);
   if (config::may_exist(manifest)) files.push_back(manifest);
+  const std::set<std::string> named = parts_named_in(manifest);
   std::error_code error;
   for (fs::directory_iterator at(manifest.parent_path(), error), end; !error && at != end;
        at.increment(error)) {
-    if (is_aof_part(at->path().filename().string(), options.aof_file)) files.push_back(at->path());
+    const std::string name = at->path().filename();
+    if (named.contains(name) || is_aof_part(name, options.aof_file)) files.push_back(at->path());
   }
   const fs::path single = fs::path(options.dir) / options.aof_file;
   if (config::may_exist(single) && std::ranges::count(files, single) == 0) files.push_back(single);
