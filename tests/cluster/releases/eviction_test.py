@@ -42,6 +42,8 @@ class Upgrade(caches.Case):
         return client
 
     def assert_evicts(self, client):
+        # Until a starting node has logged its options, INFO shows their cache as empty.
+        harness.wait_until(lambda: caches.evicted(client) > 0, "it evicts")
         pool = caches.settle(client, "shared")
         self.assertLessEqual(pool["bytes"], 16 << 10)
         self.assertGreater(caches.evicted(client), 0)
