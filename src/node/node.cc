@@ -88,9 +88,8 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
     return tl::unexpected(s.error());
   Result<DataFolder> folder = open_folder(config, go_on);
   if (!folder) return tl::unexpected(folder.error());
-  if (*redis_files && !(*redis_files)->loads()) {
-    if (Status s = (*redis_files)->take_over(std::nullopt); !s) return tl::unexpected(s.error());
-  }
+  if (Status s = *redis_files ? (*redis_files)->begin() : ok(); !s)
+    return tl::unexpected(s.error());
   std::unique_ptr<Node> node(
       new Node(config, config_file, std::move(*folder), std::move(*redis_files)));
   const BeforeHalt stop_listening([&node] {

@@ -97,7 +97,7 @@ void Node::prepare_with(Preparation::Work work, bool holds_clients) {
   preparing_work_ = [this, own = std::move(work)](Preparation& preparation) {
     const Status done = own(preparation);
     const bool has_loaded = done && redis_files_ && redis_files_->loads();
-    return has_loaded ? redis_files_->take_over(state_.revision.load()) : done;
+    return has_loaded ? redis_files_->end_load(state_.revision.load()) : done;
   };
   state_.loading.begin_preparation(clock_.monotonic(), clock_.wall_ms());
 }

@@ -137,16 +137,21 @@ Status RedisFiles::check_unused() const {
   return ok();
 }
 
-Status RedisFiles::take_over(std::optional<uint64_t> loaded_revision) {
+// The record comes before the load, because a crash may follow the load at once.
+Status RedisFiles::begin() {
+  return loads_ ? record_.write(data_dir_) : take_over();
+}
+
+Status RedisFiles::end_load(uint64_t revision) {
+  if (!options_.appendonly) record_.revision = revision;
+  return take_over();
+}
+
+Status RedisFiles::take_over() {
   std::error_code error;
   std::filesystem::remove(temporary_path(), error);
   const std::filesystem::path dump = dump_path(options_);
-  if (loads_) {
-    record_.revision = options_.appendonly ? std::nullopt : loaded_revision;
-    if (Status s = record_.write(data_dir_); !s) return s;
-  } else if (!config::may_exist(dump)) {
-    record_.revision.reset();
-  }
+  if (!config::may_exist(dump)) record_.revision.reset();
   if (has_unrecorded_dump_) {
     // In a folder that the node may not change, each dump fails, which is noticed.
     if (const Result<std::filesystem::path> aside = move_aside(options_, {dump})) {

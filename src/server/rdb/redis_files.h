@@ -28,9 +28,10 @@ class RedisFiles {
   static Result<std::optional<RedisFiles>> examine(const Config& config, Start start);
   // Fails if a running Redis appends to its file.
   Status check_unused() const;
-  // Call this once the data folder is locked, or if loads(), with the revision after the load. From
+  // Call the first once the data folder is locked, and if loads(), the second after the load. From
   // then on, no outdated append-only file is left for a backup job to copy.
-  Status take_over(std::optional<uint64_t> loaded_revision);
+  Status begin();
+  Status end_load(uint64_t revision);
 
   const Config::Redis& options() const { return options_; }
   bool loads() const { return loads_; }
@@ -61,6 +62,7 @@ class RedisFiles {
   Status check_loadable() const;
   Status check_none_abandoned() const;
   Status check_known(bool goes_by_time, bool may_load);
+  Status take_over();
   bool is_own(const std::filesystem::path& file) const;
   bool was_put_in_place() const;
   // Removes the node's own append-only file, and moves any other one aside.
