@@ -118,14 +118,9 @@ class ArchivePlanner {
       const ArchivedKey& then = archived_.at(key);
       changes[key] = {is_due(then) ? client::Request{"DEL", key} : writing_command(key, then)};
     }
-    if (live->awaits_heartbeat(changes) && !std::exchange(has_waited_, true)) {
-      client::wait_readable({}, now() + LiveKeys::kHeartbeatPatience);
-      return std::nullopt;
-    }
-    auto spared = live->spare(client_, lost_sessions_, changes);
-    if (!spared) return tl::unexpected(spared.error());
-    const RollbackPlan plan(rollback_, *listing, *live, std::move(changes), std::move(*spared));
-    if (const auto fits = check_sizes(plan); !fits) return tl::unexpected(fits.error());
+    auto plan = finisher_.finish(client_, rollback_, *listing, *live, std::move(changes));
+    if (!plan || !*plan) return plan;
+    if (const auto fits = check_sizes(**plan); !fits) return tl::unexpected(fits.error());
     return plan;
   }
 
@@ -193,8 +188,7 @@ class ArchivePlanner {
   const PrefixRollback& rollback_;
   ArchivedKeys archived_;
   std::map<std::string, Comparison> compared_;  // so a further plan reads only what has changed
-  LostSessions lost_sessions_;
-  bool has_waited_ = false;
+  PlanFinisher finisher_;
 };
 
 }  // namespace

@@ -125,13 +125,7 @@ class HistoryPlanner {
           "{} of the keys cannot be restored to {}: use --archive, or leave them out with --keep",
           obstacles, rollback_.moment));
     }
-    if (live.awaits_heartbeat(changes) && !std::exchange(has_waited_, true)) {
-      client::wait_readable({}, now() + LiveKeys::kHeartbeatPatience);
-      return std::nullopt;
-    }
-    auto spared = live.spare(client_, lost_sessions_, changes);
-    if (!spared) return tl::unexpected(spared.error());
-    return RollbackPlan(rollback_, listing, live, std::move(changes), std::move(*spared));
+    return finisher_.finish(client_, rollback_, listing, live, std::move(changes));
   }
 
   client::Remote& client_;
@@ -141,9 +135,8 @@ class HistoryPlanner {
   EventId read_through_;
   std::map<std::string, EventId> last_changes_;
   bool needs_whole_history_ = false;
-  bool has_waited_ = false;
   std::map<std::string, KeyPast> changed_;  // since the target
-  LostSessions lost_sessions_;
+  PlanFinisher finisher_;
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <iterator>
 #include <set>
+#include <utility>
 
 #include "base/key_selection.h"
 #include "cli/printing.h"
@@ -107,6 +108,20 @@ RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& lis
   conditions.push_back(condition_for(rest, listing));
   keys = changes.size();
   for (auto& [key, own] : changes) std::ranges::move(own, std::back_inserter(commands));
+}
+
+Expected<std::optional<RollbackPlan>> PlanFinisher::finish(client::Remote& client,
+                                                           const PrefixRollback& rollback,
+                                                           const KeyListing& listing,
+                                                           const LiveKeys& live,
+                                                           KeyChanges changes) {
+  if (live.awaits_heartbeat(changes) && !std::exchange(has_waited_, true)) {
+    client::wait_readable({}, now() + LiveKeys::kHeartbeatPatience);
+    return std::nullopt;
+  }
+  auto spared = live.spare(client, lost_sessions_, changes);
+  if (!spared) return tl::unexpected(spared.error());
+  return RollbackPlan(rollback, listing, live, std::move(changes), std::move(*spared));
 }
 
 Expected<void> call_each(client::Remote& client, const std::vector<client::Request>& requests,

@@ -62,6 +62,20 @@ struct RollbackPlan {
   std::set<std::string> left_out;  // keys whose change is left out, wholly or in part
 };
 
+// The last step of a planner: it spares the live keys among the changes. Use one for all attempts.
+class PlanFinisher {
+ public:
+  // nullopt: it has waited for heartbeats, which it does once, so the plan must begin again.
+  client::Expected<std::optional<RollbackPlan>> finish(client::Remote& client,
+                                                       const PrefixRollback& rollback,
+                                                       const KeyListing& listing,
+                                                       const LiveKeys& live, KeyChanges changes);
+
+ private:
+  LostSessions lost_sessions_;
+  bool has_waited_ = false;
+};
+
 // Called again if the keys change, or a node fails. nullopt: they have changed meanwhile.
 using RollbackPlanner = std::function<client::Expected<std::optional<RollbackPlan>>()>;
 
