@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/node_option.h"
 #include "cli/versions/history.h"
 #include "client/event.h"
 
@@ -37,10 +38,7 @@ Expected<void> visit_keys(client::Remote& client, const std::string& prefix, siz
 
 // Leaves `value` as it is if the user may not read options.
 Expected<void> read_option(client::Remote& client, const std::string& name, std::string& value) {
-  const auto reply = client.call({"CONFIG", "GET", name});
-  if (!reply && !reply.error().is_reply()) return tl::unexpected(reply.error());
-  if (reply && reply->elements.size() == 2) value = reply->elements[1].text;
-  return {};
+  return node_option(client, name).map([&value](const auto& set) { value = set.value_or(value); });
 }
 
 bool prefixes_overlap(std::string_view a, std::string_view b) {

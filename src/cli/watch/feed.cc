@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cli/node_option.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
 
@@ -79,10 +80,9 @@ Status Feed::check_readable(const std::vector<std::string>& keys) {
 }
 
 Result<std::optional<std::string>> Feed::option(const std::string& name) {
-  const auto reply = client_.call({"CONFIG", "GET", name});
-  if (!reply && !reply.error().is_reply()) return failed(reply.error());
-  if (!reply || reply->elements.size() != 2) return std::nullopt;
-  return reply->elements[1].text;
+  const auto value = node_option(client_, name);
+  if (!value) return failed(value.error());
+  return *value;
 }
 
 Status Feed::subscribe() {
