@@ -20,7 +20,7 @@ namespace kvorum::command {
 struct Removal {
   // XXH3 of the qualified key. A collision can only make a transaction fail needlessly.
   static uint64_t name_of(std::string_view key);
-  // Stands for every key of the database.
+  // A removal with this name applies to all keys of the database.
   static uint64_t name_of_all(uint32_t database);
 
   uint64_t name = 0;

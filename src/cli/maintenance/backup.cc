@@ -233,8 +233,7 @@ int run_backup(const cli::Arguments& arguments) {
   if (allow_stale && (names_several || !archive.empty() || plan.every.count() != 0)) {
     return flags.refuse(
         "--allow-stale takes one backup of one node: omit --every and --archive, and name only "
-        "that "
-        "node in --nodes");
+        "that node in --nodes");
   }
   if (!streams && archive.empty() && names_several) {
     return flags.refuse("--nodes must name only the local node");
