@@ -18,7 +18,6 @@ constexpr int64_t kDatabaseNumberMax = 65'535;
 
 // Version 1.0 accepts this name and evicts nothing, so it does not confirm the policy.
 Status read_redis_policy(RedisReading& reading, const Directive& directive) {
-  reading.config.redis.names_policy = lower_case(directive.text()) != "noeviction";
   return reading.parse(directive, directive.text()).map([&reading] {
     reading.config.given.cache_policy = false;
   });

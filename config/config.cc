@@ -35,10 +35,6 @@ bool wants_members(const Config& config) {
          !raft.advertise.empty() || !config.tls.peer_ca_file.empty();
 }
 
-bool begins_history(const Config& config) {
-  return config.given.history_bytes || !(config.redis.saves_nothing || config.redis.names_policy);
-}
-
 uint32_t io_threads_of(const Config& config, uint32_t cores) {
   constexpr uint64_t kThreadsMax = 8;
   if (config.server.io_threads != 0) return config.server.io_threads;

@@ -232,6 +232,7 @@ struct Config {
     struct History {
       uint64_t max_bytes = 128 << 20;  // 0: no history
       uint64_t max_age_s = 86'400;     // 0: no limit
+      std::vector<std::string> versioned_prefixes;
       std::vector<std::string> secret_prefixes;
     } history;
   } watch;
@@ -301,8 +302,6 @@ struct Config {
     bool loads_truncated = true;
     bool daemonize = false;
     bool tls_replication = false;
-    bool saves_nothing = false;          // at the start, both kinds of persistence were turned off
-    bool names_policy = false;           // at the start, maxmemory-policy was not noeviction
     bool names_users = false;            // with `user` or `aclfile`
     bool protects_default_user = false;  // their rules replace `requirepass`
     bool ignores_requirepass = false;    // for that reason, although it was given
@@ -319,7 +318,6 @@ struct Config {
     bool max_steps = false;
     bool max_memory_bytes = false;
     bool cache_policy = false;  // under this name
-    bool history_bytes = false;
   } given;
 
   // Not an option: secrets from files and the environment with what an editor has added to them.
@@ -337,10 +335,6 @@ std::string backup_folder_of(const Config& config);
 
 // Whether an option says that the node has, or will have, other members.
 bool wants_members(const Config& config);
-
-// Whether data without a history get one. Not if Redis' options say that the data are not meant to
-// last, unless watch.history.max_bytes is given.
-bool begins_history(const Config& config);
 
 // server.io_threads. By default, half of the cores besides the applier's, at most 8, and at most
 // one for each 256 MiB of the memory budget. An embedded node has one.

@@ -613,9 +613,7 @@ watch:
 
   history:
     # Maximum size of the history of changes, from which watches resume and slow watchers catch up.
-    # 0 disables the history. The leader's setting applies to all nodes of a cluster. If Redis'
-    # options turn persistence off or name an eviction policy, a new data folder keeps no history
-    # unless this option is given.
+    # 0 disables the history. The leader's setting applies to all nodes of a cluster.
     # CONFIG SET watch.history.max_bytes
     #max_bytes: 128MiB
 
@@ -624,9 +622,14 @@ watch:
     # CONFIG SET watch.history.max_age
     #max_age: 86400
 
-    # Prefixes of the keys whose values the history never records, in all databases. A final * is
-    # ignored. The list applies to the whole cluster: a start adds to it, and a change at run time
-    # replaces it. If it is empty, all are recorded.
+    # Prefixes of the keys whose values and replaced values the history records, in all databases. A
+    # final * is ignored, so * means all keys. Of other keys, the history records only the events.
+    # The list applies to the whole cluster.
+    # CONFIG SET watch.history.versioned_prefixes
+    #versioned_prefixes: []
+
+    # Prefixes of the keys whose values the history never records, even under
+    # watch.history.versioned_prefixes. A final * is ignored. The list applies to the whole cluster.
     # CONFIG SET watch.history.secret_prefixes
     #secret_prefixes: []
 

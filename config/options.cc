@@ -353,22 +353,25 @@ void add_watch(Rows& rows) {
                   kAtRunTime, number(FIELD(watch.stalled_reader_timeout_s), 0, 86'400),
                   "Seconds after which a watcher is disconnected if data is waiting for it and it "
                   "reads none. 0 disables this."});
-  rows.push_back(
-      {"watch.history.max_bytes", "watch.history.max_bytes", "", kAtRunTime,
-       noted(FIELD(given.history_bytes), bytes(FIELD(watch.history.max_bytes), 0, kTiB)),
-       "Maximum size of the history of changes, from which watches resume and slow watchers catch "
-       "up. 0 disables the history. The leader's setting applies to all nodes of a cluster. If "
-       "Redis' options turn persistence off or name an eviction policy, a new data folder keeps no "
-       "history unless this option is given."});
+  rows.push_back({"watch.history.max_bytes", "watch.history.max_bytes", "", kAtRunTime,
+                  bytes(FIELD(watch.history.max_bytes), 0, kTiB),
+                  "Maximum size of the history of changes, from which watches resume and slow "
+                  "watchers catch up. 0 disables the history. The leader's setting applies to "
+                  "all nodes of a cluster."});
   rows.push_back({"watch.history.max_age", "watch.history.max_age", "", kAtRunTime,
                   number(FIELD(watch.history.max_age_s), 0, 31'536'000),
                   "Maximum age of changes in the history, in seconds. 0 means no limit. The "
                   "leader's setting applies to all nodes of a cluster."});
+  rows.push_back({"watch.history.versioned_prefixes", "watch.history.versioned_prefixes", "",
+                  kAtRunTime, key_prefixes(FIELD(watch.history.versioned_prefixes)),
+                  "Prefixes of the keys whose values and replaced values the history records, in "
+                  "all databases. A final * is ignored, so * means all keys. Of other keys, the "
+                  "history records only the events. The list applies to the whole cluster."});
   rows.push_back({"watch.history.secret_prefixes", "watch.history.secret_prefixes", "", kAtRunTime,
                   key_prefixes(FIELD(watch.history.secret_prefixes)),
-                  "Prefixes of the keys whose values the history never records, in all databases. "
-                  "A final * is ignored. The list applies to the whole cluster: a start adds to "
-                  "it, and a change at run time replaces it. If it is empty, all are recorded."});
+                  "Prefixes of the keys whose values the history never records, even under "
+                  "watch.history.versioned_prefixes. A final * is ignored. The list applies to "
+                  "the whole cluster."});
 }
 
 void add_tracking(Rows& rows) {

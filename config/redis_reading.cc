@@ -231,8 +231,6 @@ void RedisReading::finish(bool has_data_dir) {
   settle_peer_port(*this);
   settle_cluster(*this);
   settle_process(*this);
-  config.redis.saves_nothing =
-      !config.redis.appendonly && last_values.contains("save") && last("save").empty();
   // CONFIG GET tells how writes are really stored. Only CONFIG SET makes it read back other values.
   config.tuning.erase("appendonly");
   config.tuning_texts.erase("appendfsync");

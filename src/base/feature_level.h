@@ -128,6 +128,8 @@ class FeatureLevel {
   constexpr bool has_exact_watch() const { return number_ >= 12; }
   // Leaving out `requirepass` removes only a password that this option had set.
   constexpr bool has_lasting_password() const { return number_ >= 12; }
+  // The history records values only for the keys with certain prefixes.
+  constexpr bool has_versioned_prefixes() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/logger.h"
-#include "config/value.h"
 #include "node/node.h"
 #include "node/process.h"
 #include "node/ready_line.h"
@@ -33,24 +32,6 @@ void warn_of_hidden_databases(storage::Store& store, const Config& config) {
   if (highest < config.server.databases) return;
   log_warning("database {} has keys, but clients cannot select it: raise server.databases to {}",
               highest, highest + 1);
-}
-
-// In Redis, a value is gone once it is deleted.
-void tell_of_history(storage::Store& store, const Config& config) {
-  const auto reader = store.new_reader();
-  const storage::HistoryState stored = reader->begin().applied_state().history;
-  reader->end();
-  const Config::Watch::History& history = config.watch.history;
-  if (!config.redis.replaced || history.max_bytes == 0) return;
-  if (stored.max_bytes == 0 && stored.max_age_ms == 0 && !begins_history(config)) {
-    return log_info(
-        "no history of changes is kept; to resume watches, set watch.history.max_bytes");
-  }
-  log_info(
-      "old and deleted values stay readable in the history of changes, up to {}{}. To keep none, "
-      "set watch.history.max_bytes to 0",
-      config::format_bytes(history.max_bytes),
-      history.max_age_s == 0 ? "" : fmt::format(" and for {} seconds", history.max_age_s));
 }
 
 }  // namespace
@@ -84,7 +65,6 @@ void Node::become_ready() {
   if (dump_saver_) dump_saver_->start();
   ready_timer_->cancel();
   warn_of_hidden_databases(*store_, config_);
-  tell_of_history(*store_, config_);
   open_to_clients();
   ready_.store(true);
   for (const auto& listener : listeners_) log_info("ready for clients on {}", listener->text());

@@ -20,7 +20,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.value_bytes_max = write_limits_of(config, FeatureLevel()).value_bytes;
   options.history_bytes_max = config.watch.history.max_bytes;
   options.history_age_max_ms = config.watch.history.max_age_s * 1000;
-  options.begins_history = begins_history(config);
+  options.replaces_redis = config.redis.replaced;
   options.hold_feature_level = config.raft.hold_feature_level;
   // Without a secret, a learner could belong to anybody.
   options.promotes_learners = !access_of(config).closed();

@@ -117,15 +117,6 @@ TEST_F(RedisOptions, ThatDoNotHoldAreNamed) {
                     Contains(Pair("watchdog-period", "1"))));
 }
 
-TEST_F(RedisOptions, SayWhetherNewDataGetAHistory) {
-  EXPECT_FALSE(begins_history(config_of({"--save", ""})));
-  EXPECT_FALSE(begins_history(config_of({"--maxmemory-policy", "volatile-ttl"})));
-  EXPECT_TRUE(begins_history(config_of({"--save", "", "--appendonly", "yes"})));
-  EXPECT_TRUE(
-      begins_history(config_of({"--appendonly", "no", "--maxmemory-policy", "noeviction"})));
-  EXPECT_TRUE(begins_history(config_of({"--save", "", "--watch.history.max-bytes", "128mb"})));
-}
-
 TEST_F(RedisOptions, NameAPolicyWithoutConfirmingIt) {
   const Config config = config_of({"--maxmemory", "2mb", "--maxmemory-policy", "ALLKEYS-LFU"});
   EXPECT_EQ(config.cache.policy, EvictionPolicy::kAllLfu);

@@ -25,7 +25,8 @@ struct RaftStageOptions {
   // How much event history a leader has the state machine keep.
   uint64_t history_bytes_max = 0;
   uint64_t history_age_max_ms = 0;
-  bool begins_history = true;  // false: a state that has never had a history gets none
+  // A state that has never had a history gets one only at a level that does not record all values.
+  bool replaces_redis = false;
   // Keeps the feature level from rising, so that an upgrade can be rolled back.
   bool hold_feature_level = false;
   // Learners become voters without an operator's command.

@@ -29,9 +29,10 @@ void Upkeep::propose() {
   const uint64_t history_bytes_max =
       std::min(options_.history_bytes_max, state_.history_bytes_allowed.load());
   const bool has_policy = history_.max_bytes != 0 || history_.max_age_ms != 0;
-  if ((has_policy || options_.begins_history) &&
-      (history_.max_bytes != history_bytes_max ||
-       history_.max_age_ms != options_.history_age_max_ms)) {
+  const bool waits_for_level = !has_policy && options_.replaces_redis &&
+                               !core_.configuration().level.has_versioned_prefixes();
+  if (!waits_for_level && (history_.max_bytes != history_bytes_max ||
+                           history_.max_age_ms != options_.history_age_max_ms)) {
     batch.add_history_policy(history_bytes_max, options_.history_age_max_ms);
   }
   const std::optional<command::SpaceBudget> budget = space_.due();

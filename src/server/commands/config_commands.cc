@@ -29,14 +29,10 @@ using command::CommandSpec;
 void config_get(ClientContext& client, Args args) {
   auto found = client.node().settings.get(args.subspan(2));
   client.loop().cluster().cache_settings().show(found);
-  const bool has_no_history =
-      !begins_history(client.config()) && client.node().state.history_max_bytes.load() == 0;
   client.reply().map(found.size());
   for (const auto& [name, value] : found) {
-    const bool is_history_size =
-        config::find_config_name(name) == config::find_path("watch.history.max_bytes");
     client.reply().bulk(name);
-    client.reply().bulk(has_no_history && is_history_size ? "0" : value);
+    client.reply().bulk(value);
   }
 }
 
