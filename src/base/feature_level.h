@@ -128,6 +128,10 @@ class FeatureLevel {
   constexpr bool has_exact_watch() const { return number_ >= 12; }
   // Leaving out `requirepass` removes only a password that this option had set.
   constexpr bool has_lasting_password() const { return number_ >= 12; }
+  // The state records where each term began, so a leader notices committed entries that it lacks.
+  constexpr bool has_term_history() const { return number_ >= 12; }
+  // Every member can keep a peer secret that the cluster has generated.
+  constexpr bool has_generated_secret() const { return number_ >= 12; }
   // The history records values only for the keys with certain prefixes.
   constexpr bool has_versioned_prefixes() const { return number_ >= 12; }
 
