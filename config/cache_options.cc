@@ -110,18 +110,21 @@ Value database_limits_value() {
 void add_cache(Rows& rows) {
   constexpr int64_t kCounterOptionMax = std::numeric_limits<int32_t>::max();
   rows.push_back(
-      {"cache.policy", "maxmemory-policy", "", kAtRunTime, policy_value(),
+      {"cache.policy", "maxmemory-policy", "", kAtRunTime,
+       cluster_setting("maxmemory-policy", policy_value()),
        "Which keys are evicted when the data reach cache.max_bytes. The policies are those of "
        "Redis, such as allkeys-lru or volatile-ttl. It applies to the whole cluster, in all "
        "databases that cache.databases does not list."});
   rows.back().read_directive = read_redis_policy;
   rows.push_back(
-      {"cache.max_bytes", "maxmemory", "", kAtRunTime, bytes(FIELD(cache.max_bytes), 0, kIntMax),
+      {"cache.max_bytes", "maxmemory", "", kAtRunTime,
+       cluster_setting("maxmemory", bytes(FIELD(cache.max_bytes), 0, kIntMax)),
        "Size of the data at which cache.policy evicts keys. It may exceed the memory. 0 means no "
        "limit. As maxmemory at a start, it also sets storage.cache_bytes."});
   rows.back().read_directive = read_maxmemory;
   rows.push_back(
-      {"cache.databases", "cache.databases", "", kAtRunTime, database_limits_value(),
+      {"cache.databases", "cache.databases", "", kAtRunTime,
+       cluster_setting("cache.databases", database_limits_value()),
        "Databases that have an eviction policy and a limit of their own. 1:allkeys-lru:512mb makes "
        "database 1 a cache, and 0:noeviction exempts database 0 from cache.policy. The list "
        "applies to the whole cluster. If it is empty, cache.policy applies to all databases."});

@@ -5,13 +5,14 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/eviction_policy.h"
 #include "base/instance_rule.h"
 #include "base/logger.h"
-#include "config/notify_flags.h"
+#include "base/notify_flags.h"
 
 namespace kvorum {
 
@@ -317,7 +318,8 @@ struct Config {
     bool max_value_bytes = false;
     bool max_steps = false;
     bool max_memory_bytes = false;
-    bool cache_policy = false;  // under this name
+    bool cache_policy = false;       // under this name
+    std::set<std::string> settings;  // the cluster settings, by their names in CONFIG
   } given;
 
   // Not an option: secrets from files and the environment with what an editor has added to them.

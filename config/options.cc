@@ -48,7 +48,7 @@ void add_listening(Rows& rows) {
                   yes_no(FIELD(server.protected_mode)),
                   "Whether to refuse clients on other machines while no password is set."});
   rows.push_back({"server.requirepass", "requirepass", "requirepass", kAtRunTime,
-                  secret(FIELD(server.requirepass)),
+                  cluster_setting("requirepass", secret(FIELD(server.requirepass))),
                   "Password that clients must send with AUTH. Empty sets no password. You can also "
                   "set it with the environment variable KVORUM_SERVER_REQUIREPASS, or as the first "
                   "line of the file named by KVORUM_SERVER_REQUIREPASS_FILE."});
@@ -303,8 +303,9 @@ void add_storage(Rows& rows) {
 
 void add_acl(Rows& rows) {
   rows.push_back({"acl.file", "aclfile", "", kAtStart, text(FIELD(acl.file)),
-                  "File with the initial users, one per line: user <name> <rule> ... The node "
-                  "loads the file if the cluster never had users, and on ACL LOAD. ACL SAVE writes "
+                  "File with users, one per line: user <name> <rule> ... A start applies the lines "
+                  "that were edited since the previous start. ACL LOAD applies the whole file, and "
+                  "ACL SAVE writes "
                   "it. Empty means no file; users are replicated and durable without one."});
   rows.push_back({"acl.log_max_entries", "acllog-max-len", "", kAtRunTime,
                   number(FIELD(acl.log_max_entries), 0, 100'000),
@@ -341,7 +342,7 @@ void add_watch(Rows& rows) {
                   yes_no(FIELD(watch.enable_metrics)), "Whether INFO includes watch statistics."});
   rows.push_back(
       {"watch.notify_keyspace_events", "notify-keyspace-events", "", kAtRunTime,
-       notify_flags(FIELD(watch.notify_keyspace_events)),
+       cluster_setting("notify-keyspace-events", notify_flags(FIELD(watch.notify_keyspace_events))),
        "Redis keyspace notifications to publish, in Redis' letters. K and E select the __keyspace "
        "and __keyevent channels. A selects all classes of events except m (a read found no key), n "
        "(new key), o (overwritten) and c (type changed). Empty disables the notifications."});
@@ -363,12 +364,15 @@ void add_watch(Rows& rows) {
                   "Maximum age of changes in the history, in seconds. 0 means no limit. The "
                   "leader's setting applies to all nodes of a cluster."});
   rows.push_back({"watch.history.versioned_prefixes", "watch.history.versioned_prefixes", "",
-                  kAtRunTime, key_prefixes(FIELD(watch.history.versioned_prefixes)),
+                  kAtRunTime,
+                  cluster_setting("watch.history.versioned_prefixes",
+                                  key_prefixes(FIELD(watch.history.versioned_prefixes))),
                   "Prefixes of the keys whose values and replaced values the history records, in "
                   "all databases. A final * is ignored, so * means all keys. Of other keys, the "
                   "history records only the events. The list applies to the whole cluster."});
   rows.push_back({"watch.history.secret_prefixes", "watch.history.secret_prefixes", "", kAtRunTime,
-                  key_prefixes(FIELD(watch.history.secret_prefixes)),
+                  cluster_setting("watch.history.secret_prefixes",
+                                  key_prefixes(FIELD(watch.history.secret_prefixes))),
                   "Prefixes of the keys whose values the history never records, even under "
                   "watch.history.versioned_prefixes. A final * is ignored. The list applies to "
                   "the whole cluster."});

@@ -127,11 +127,8 @@ std::string_view RuntimeSettings::blame(std::string_view sentence,
   return changes.front().name;
 }
 
-Status RuntimeSettings::set(std::span<const Pair> pairs) {
-  if (pairs.empty()) return ok();
-  std::lock_guard changing(change_mutex_);
-  const std::shared_ptr<const Config> current = snapshot();
-  Config config = *current;
+Result<RuntimeSettings::Tried> RuntimeSettings::try_changes(std::span<const Pair> pairs) const {
+  Config config = *snapshot();
   const Result<std::vector<Change>> found = find_options(pairs);
   if (!found) return tl::unexpected(found.error());
   const std::vector<Change>& changes = *found;
@@ -143,13 +140,35 @@ Status RuntimeSettings::set(std::span<const Pair> pairs) {
   if (const std::string wrong = check_ ? check_(config) : std::string(); !wrong.empty()) {
     return set_failed(changes.front().name, wrong);
   }
+  return Tried{std::move(config), changes, *notices};
+}
+
+Result<Config> RuntimeSettings::try_set(std::span<const Pair> pairs) const {
+  return try_changes(pairs).map([](Tried&& tried) { return std::move(tried.config); });
+}
+
+void RuntimeSettings::adopt(const std::function<void(Config&)>& change) {
+  const std::lock_guard changing(change_mutex_);
+  Config config = *snapshot();
+  change(config);
+  publish(std::move(config));
+  if (observer_) observer_(*snapshot());
+}
+
+Status RuntimeSettings::set(std::span<const Pair> pairs) {
+  if (pairs.empty()) return ok();
+  std::lock_guard changing(change_mutex_);
+  const std::shared_ptr<const Config> current = snapshot();
+  Result<Tried> tried = try_changes(pairs);
+  if (!tried) return tl::unexpected(tried.error());
+  auto& [config, changes, notices] = *tried;
   for (const Option& option : config::options()) {
     if (option.in_file() && differs(option, *current, config)) changed_.insert(&option);
   }
   for (const Change& change : changes) {
     if (change.option->change == config::Change::kAtRunTime) changed_.insert(change.option);
   }
-  tell(*notices);
+  tell(notices);
   publish(std::move(config));
   if (observer_) observer_(*snapshot());
   return ok();

@@ -42,6 +42,8 @@ class RuntimeSettings {
   explicit RuntimeSettings(Config config, std::string file = {});
 
   std::shared_ptr<const Config> snapshot() const;
+  const Config& started() const { return *started_; }
+  bool has_file() const { return !file_.empty(); }
   uint64_t version() const { return version_.load(std::memory_order_acquire); }
 
   // CONFIG GET: the names and values of all options whose CONFIG name matches one of the globs in
@@ -50,6 +52,11 @@ class RuntimeSettings {
       std::span<const std::string_view> patterns) const;
   // CONFIG SET: applies all pairs or none. The error is the complete reply, as in Redis: "ERR …".
   Status set(std::span<const Pair> pairs);
+  // The options as set() would leave them, or its error.
+  Result<Config> try_set(std::span<const Pair> pairs) const;
+  // For values that come from the cluster. They are not checked, and alone do not make rewrite()
+  // save their options.
+  void adopt(const std::function<void(Config&)>& change);
   // CONFIG REWRITE: saves the options set since the start to the file and leaves the rest of it
   // unchanged. Atomic: after a crash, the file is either the old or the new one. The error is the
   // complete reply. `users` replace the `user` lines of a redis.conf.
@@ -67,6 +74,13 @@ class RuntimeSettings {
     std::string_view text;
   };
 
+  struct Tried {
+    Config config;
+    std::vector<Change> changes;
+    std::vector<std::string> notices;
+  };
+
+  Result<Tried> try_changes(std::span<const Pair> pairs) const;
   static Result<std::vector<Change>> find_options(std::span<const Pair> pairs);
   // Returns the notices.
   static Result<std::vector<std::string>> apply(const std::vector<Change>& changes, Config& config);
@@ -85,6 +99,7 @@ class RuntimeSettings {
   // Held only to copy the pointer.
   mutable std::mutex config_mutex_;
   std::shared_ptr<const Config> config_;
+  const std::shared_ptr<const Config> started_ = config_;
   std::atomic<uint64_t> version_{1};
 };
 

@@ -272,6 +272,16 @@ Value site_name(TextField field) {
   return value;
 }
 
+Value cluster_setting(const char* name, Value value) {
+  value.parse = [name, parse = value.parse](Config& config, std::string_view text) {
+    MaybeError error = parse(config, text);
+    if (!error) config.given.settings.insert(name);
+    return error;
+  };
+  value.is_noted = true;
+  return value;
+}
+
 Value noted(BoolField given, Value value) {
   value.parse = [given, parse = value.parse](Config& config, std::string_view text) {
     MaybeError error = parse(config, text);

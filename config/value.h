@@ -94,6 +94,8 @@ using NotifyField = NotifyFlags& (*)(Config&);
 
 // Also notes that the option was set (Config::Given).
 Value noted(BoolField given, Value value);
+// The same for the cluster setting with this name in CONFIG.
+Value cluster_setting(const char* name, Value value);
 Value yes_no(BoolField field);
 Value text(TextField field);
 // Always shown as "***".

@@ -128,6 +128,8 @@ class FeatureLevel {
   constexpr bool has_exact_watch() const { return number_ >= 12; }
   // Leaving out `requirepass` removes only a password that this option had set.
   constexpr bool has_lasting_password() const { return number_ >= 12; }
+  // One command and one rule change all cluster settings.
+  constexpr bool has_settings() const { return number_ >= 12; }
   // The state records where each term began, so a leader notices committed entries that it lacks.
   constexpr bool has_term_history() const { return number_ >= 12; }
   // Every member can keep a peer secret that the cluster has generated.

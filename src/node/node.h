@@ -87,9 +87,8 @@ class Node {
   // The TCP port for clients, even if port 0 was requested; 0 if there is none.
   uint16_t port() const;
   NodeServices& services() { return *services_; }
-  // Before run(), which fails if `work` does. A folder with the file `loading` needs one. With
-  // `holds_clients`, they wait instead of getting -LOADING, and so cannot log in before.
-  void prepare_with(Preparation::Work work, bool holds_clients);
+  // Before run(), which fails if `work` does. A folder with the file `loading` needs one.
+  void prepare_with(Preparation::Work work);
   // Before run(). `observer` is called on its thread, every raft.tick_ms.
   void on_tick(std::function<void()> observer) { on_tick_ = std::move(observer); }
 
@@ -217,7 +216,6 @@ class Node {
   std::vector<std::pair<net::Socket, const PortPolicy*>> early_sockets_;
   std::atomic<bool> loops_started_{false};
   bool is_open_to_clients_ = false;
-  bool preparation_holds_clients_ = false;
   Preparation::Work preparing_work_;
   std::unique_ptr<Preparation> preparation_;
   Status outcome_;                                        // of run()

@@ -72,8 +72,7 @@ void Node::become_ready() {
   notify_service_manager("READY=1");
 }
 
-void Node::prepare_with(Preparation::Work work, bool holds_clients) {
-  preparation_holds_clients_ = holds_clients;
+void Node::prepare_with(Preparation::Work work) {
   preparing_work_ = [this, own = std::move(work)](Preparation& preparation) {
     const Status done = own(preparation);
     const bool has_loaded = done && redis_files_ && redis_files_->loads();
@@ -128,7 +127,6 @@ void Node::start_loops() {
 }
 
 void Node::open_to_clients() {
-  if (preparation_holds_clients_ && state_.loading.prepares()) return;
   start_loops();
   is_open_to_clients_ = true;
   for (auto& [socket, port] : std::exchange(early_sockets_, {})) {

@@ -18,8 +18,8 @@
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
-#include "server/client/configured_users.h"
 #include "server/client/renamed_commands.h"
+#include "server/client/settings/configured_users.h"
 #include "server/commands/command_rows.h"
 
 namespace kvorum::server {

@@ -19,6 +19,7 @@
 #include "raft/types.h"
 #include "replica/node_state.h"
 #include "server/awaited_moves.h"
+#include "server/client/settings/settings_progress.h"
 #include "server/client_memory.h"
 #include "server/diagnostics.h"
 #include "server/failed_logins.h"
@@ -84,6 +85,7 @@ struct NodeServices {
 
   ClientMemory client_memory{};
   AwaitedMoves awaited_moves{};
+  SettingsProgress settings_progress{};
   // From acl.file. Set before the loops start.
   command::acl::StoredUsers initial_users{};
   // Set before the loops start.

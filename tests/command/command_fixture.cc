@@ -9,6 +9,7 @@
 #include "command/executable.h"
 #include "command/families.h"
 #include "command/qualified_command.h"
+#include "command/settings/settings_command.h"
 #include "command/shared/cache_commands.h"
 #include "memory_store.h"
 #include "resp/reply_parser.h"
@@ -28,6 +29,7 @@ const CommandTable& test_table() {
     script::add_script_commands(*made);
     made->add(acl::stored_user_commands());
     made->add(cache_commands());
+    made->add(settings_commands());
     return made;
   }();
   return *table;

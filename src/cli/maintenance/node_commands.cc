@@ -67,11 +67,10 @@ int run_until_stopped(NodeCall call) {
   for (const std::string& note : call.startup.notes) log_warning("{}", note);
   // It may have to wait for other members that the same script starts next.
   if (!call.startup.config.raft.join.empty()) daemon.detach();
-  const bool has_yaml = !call.startup.file.empty() && !call.startup.config.redis.has_conf;
   // A node whose data are to be replaced by the other members' begins anew without them.
   for (bool again = true; again;) {
     auto node = server::Node::open(call.startup.config, call.startup.file);
-    Status ended = node ? prepare_like_redis(**node, has_yaml) : tl::unexpected(node.error());
+    Status ended = node ? prepare_like_redis(**node) : tl::unexpected(node.error());
     if (ended) {
       (*node)->on_tick([&daemon] { daemon.detach(); });
       ended = (*node)->run(true);

@@ -4,7 +4,6 @@
 
 #include "base/logger.h"
 #include "cli/import/redis_folder.h"
-#include "cli/maintenance/redis_users.h"
 #include "config/redis_persistence.h"
 #include "storage/store/store_folder.h"
 
@@ -55,7 +54,7 @@ void tell_of_unloaded_aof(const Config& config) {
 
 }  // namespace
 
-Status prepare_like_redis(server::Node& node, bool has_yaml) {
+Status prepare_like_redis(server::Node& node) {
   const Config config = node.current_config();
   const replica::NodeState& state = node.services().state;
   const bool alone = config.raft.join.empty() && !state.has_peers.load();
@@ -70,24 +69,10 @@ Status prepare_like_redis(server::Node& node, bool has_yaml) {
   } else if (config.node.data_dir == Config().node.data_dir && state.applied_index.load() == 0) {
     tell_of_files_here(config);
   }
-
-  const RedisUsers users(config, node.services().initial_users);
-  // The last `user` may have been removed. YAML cannot name users, so a move to it removes none.
-  const bool follows_options =
-      config.redis.replaced || config.redis.names_users || (users.were_applied() && !has_yaml);
-  bool changes_users = follows_options && users.have_changed();
-  if (changes_users && !alone) {
-    log_warning(
-        "the cluster keeps its users; to apply changes of the configured ones, run ACL LOAD");
-    changes_users = false;
-  }
-  if (!loads && !changes_users) return ok();
-  const auto work = [=, &state](server::Preparation& preparation) {
-    const bool has_writes = state.key_count.load() > 0;
-    Status status = changes_users ? users.apply(own_node(preparation)) : ok();
-    return status && loads ? load_once(config, has_writes, preparation) : status;
-  };
-  node.prepare_with(work, /*holds_clients=*/!loads);
+  if (!loads) return ok();
+  node.prepare_with([config, &state](server::Preparation& preparation) {
+    return load_once(config, state.key_count.load() > 0, preparation);
+  });
   return ok();
 }
 

@@ -11,7 +11,6 @@
 namespace kvorum::command::acl {
 namespace {
 
-constexpr size_t kPasswordHashBytes = 64;
 constexpr size_t kPasswordHistoryMax = 32;
 
 std::string shared_password_row() {
@@ -140,6 +139,11 @@ void SharedPassword::hear(const PasswordReport& report, const raft::Configuratio
   change(*report.wanted);
   set_at_ = now;
   of_single_node_ = alone;
+}
+
+void SharedPassword::set(const PasswordHashes& hashes, UnixMillis command_at) {
+  change(hashes);
+  set_at_ = command_at;
 }
 
 void SharedPassword::revoke() {

@@ -1,6 +1,6 @@
 // SharedPassword: the passwords that `requirepass` gives the default user, in the replicated state.
-// They hold besides those from ACL SETUSER. To tell an edited option from an outdated one, the
-// state also has the option that each member was started with. Only hashes are stored.
+// They hold besides those from ACL SETUSER. Only hashes are stored. Below
+// FeatureLevel::has_settings(), reports change them, and the state has each member's option too.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,7 @@ class Keyspace;
 
 namespace kvorum::command::acl {
 
+inline constexpr size_t kPasswordHashBytes = 64;
 // Of a password, and then of its other spellings. Empty: no password.
 using PasswordHashes = std::vector<std::string>;
 
@@ -49,6 +50,9 @@ class SharedPassword {
   void write(Keyspace& keys) const;
 
   const PasswordHashes& hashes() const { return hashes_; }
+  bool was_ever_set() const { return changes_ > 0; }
+  bool is_from_option() const { return !hashes_.empty() && set_at_ == 0; }
+  bool knows(uint64_t node) const { return starts_.contains(node); }
   // Whether this is the hash of the password that a CONFIG SET has replaced, and the last
   // CONFIG SET was at `since` or later.
   bool was_replaced(std::string_view hash, UnixMillis since) const;
@@ -59,6 +63,8 @@ class SharedPassword {
   // Only the first report of a run counts as a start.
   void hear(const PasswordReport& report, const raft::Configuration& cluster, bool is_open,
             UnixMillis now);
+  // `command_at` is the time of the CONFIG SET, or 0 if an option sets it.
+  void set(const PasswordHashes& hashes, UnixMillis command_at);
   // For a rule of ACL SETUSER that removes the password.
   void revoke();
 

@@ -112,7 +112,8 @@ void audit_users(AuditRecorder& audit, StoredUsers before, const StoredUsers& us
   }
 }
 
-Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& users) {
+Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& users,
+                   bool are_configured) {
   size_t bytes = 0;
   for (const auto& [name, user] : users) bytes += user.size();
   if (users.size() > kUsersMax || bytes > kUsersBytesMax) {
@@ -126,7 +127,7 @@ Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers&
     const auto old = before.find(name);
     if (old == before.end() || old->second != user) keys.put_element(user_row(name), user);
   }
-  count_change_of_users(keys, before, users);
+  count_change_of_users(keys, before, users, are_configured);
   return ok();
 }
 
@@ -150,7 +151,7 @@ void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   SharedPassword password = SharedPassword::read(keys.view());
   const bool had_password = !password.hashes().empty();
   Status done = change == "SET" ? set_user(keys, users, password, args.subspan(2)) : ok();
-  if (done) done = store_users(keys, before, users);
+  if (done) done = store_users(keys, before, users, before.empty());
   if (!done) return reply.error(done.error().message);
   if (had_password && password.hashes().empty()) store_password(keys, password, users);
   if (keys.audit() != nullptr) audit_users(*keys.audit(), before, users);
@@ -205,6 +206,19 @@ std::optional<User> read_user(storage::View& view, std::string_view name) {
 
 bool has_stored_users(storage::View& view) {
   return view.element(user_row(kDefaultUser)).has_value();
+}
+
+Status store_configured_users(Keyspace& keys, const StoredUsers& users) {
+  const StoredUsers before = read_users(keys.view());
+  Status stored = store_users(keys, before, users, /*are_configured=*/true);
+  if (stored && keys.audit() != nullptr) audit_users(*keys.audit(), before, users);
+  return stored;
+}
+
+void store_shared_password(Keyspace& keys, const PasswordHashes& hashes, bool by_command) {
+  SharedPassword password = SharedPassword::read(keys.view());
+  password.set(hashes, by_command ? keys.now() : 0);
+  store_password(keys, password, read_users(keys.view()));
 }
 
 std::span<const CommandSpec> stored_user_commands() {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "command/acl/user.h"
 #include "command/spec.h"
@@ -29,6 +30,10 @@ bool needs_no_login(const StoredUsers& users);
 std::optional<User> read_user(storage::View& view, std::string_view name);
 // False while each node has only its initial users.
 bool has_stored_users(storage::View& view);
+
+// For the cluster settings. A user that is new may have logged in already.
+Status store_configured_users(Keyspace& keys, const StoredUsers& users);
+void store_shared_password(Keyspace& keys, const std::vector<std::string>& hashes, bool by_command);
 
 std::span<const CommandSpec> stored_user_commands();
 

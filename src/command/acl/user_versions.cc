@@ -109,7 +109,8 @@ uint64_t users_version(storage::View& view) {
   return row ? ByteReader(*row).varint() : 0;
 }
 
-void count_change_of_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& after) {
+void count_change_of_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& after,
+                           bool are_configured) {
   if (!keys.feature_level().has_users_versions() || before == after) return;
   const uint64_t version = raise_users_version(keys);
   for (const auto& [name, user] : before) {
@@ -119,8 +120,7 @@ void count_change_of_users(Keyspace& keys, const StoredUsers& before, const Stor
   for (const auto& [name, user] : after) {
     const auto old = before.find(name);
     if (old == before.end()) {
-      // The initial users may have logged in before they were stored.
-      put_versions(keys, name, {before.empty() ? 0 : version, version});
+      put_versions(keys, name, {are_configured ? 0 : version, version});
     } else if (old->second != user &&
                rules_without_logins(old->second) != rules_without_logins(user)) {
       put_versions(keys, name, {versions_of(keys.view(), name).created, version});

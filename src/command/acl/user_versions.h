@@ -24,8 +24,10 @@ namespace kvorum::command::acl {
 
 uint64_t users_version(storage::View& view);
 
-// Call this for each change of the stored users.
-void count_change_of_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& after);
+// Call this for each change of the stored users. Configured users may have logged in before they
+// were stored.
+void count_change_of_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& after,
+                           bool are_configured);
 void count_change_of_password(Keyspace& keys);  // see shared_password.h
 
 struct SecondCheck {

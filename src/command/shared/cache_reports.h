@@ -1,5 +1,5 @@
-// How the members' options and CONFIG SET become the CacheRules. To tell an edited option from an
-// outdated one, the state also has what each member was started with:
+// How the members' options and CONFIG SET become the CacheRules below
+// FeatureLevel::has_settings(). The state also has what each member was started with:
 //
 // - A member's first report only sets what nobody has set, and nothing if the member is joining.
 // - A later one sets what the operator has edited since, and unsets what was taken out.
@@ -47,6 +47,7 @@ class ReportedCaches {
   std::string encode_starts() const;
 
   const CacheRules& rules() const { return rules_; }
+  bool knows(uint64_t node) const { return starts_.contains(node); }
   // Whether the member has to report this start. In a cluster that has never heard of caches,
   // members that name no policy stay silent.
   bool awaits(const CacheReport& report) const;

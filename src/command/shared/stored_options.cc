@@ -15,15 +15,6 @@ std::string option_row(std::string_view name) {
   return std::string(kAfterBodies).append("C").append(name);
 }
 
-// Short, because every entry reads it.
-constexpr std::string_view kSecretsOption = "s";
-
-void write_option(Keyspace& keys, std::string_view name, std::string_view value) {
-  std::string stored;
-  ByteWriter(stored).varint(read_option(keys.view(), name).changes + 1);
-  keys.put_element(option_row(name), stored.append(value));
-}
-
 void share_option(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   write_option(keys, args[1], args[2]);
   reply.ok();
@@ -61,6 +52,12 @@ StoredOption read_option(storage::View& view, std::string_view name) {
   if (!stored) return {};
   ByteReader reader(*stored);
   return {reader.varint(), std::string(reader.rest())};
+}
+
+void write_option(Keyspace& keys, std::string_view name, std::string_view value) {
+  std::string stored;
+  ByteWriter(stored).varint(read_option(keys.view(), name).changes + 1);
+  keys.put_element(option_row(name), stored.append(value));
 }
 
 std::vector<std::string> read_secret_prefixes(storage::View& view) {

@@ -1,5 +1,5 @@
-// The options that hold on all members, in the replicated state, and the commands in the log that
-// set them. Clients cannot send these: the server makes them from its options and CONFIG SET.
+// The cluster settings that are plain strings in the replicated state, and the commands in the log
+// that set them below FeatureLevel::has_settings().
 //
 //   SHAREOPTION name value
 //   SECRETPREFIXES (SET | ADD) prefix*      the stored value is packed strings
@@ -18,11 +18,16 @@
 
 namespace kvorum::command {
 
+// Short, because every entry reads them.
+inline constexpr std::string_view kSecretsOption = "s";
+inline constexpr std::string_view kVersionedOption = "v";
+
 struct StoredOption {
   uint64_t changes = 0;  // how often it was set
   std::string value;
 };
 StoredOption read_option(storage::View& view, std::string_view name);
+void write_option(Keyspace& keys, std::string_view name, std::string_view value);
 // Of watch.history.secret_prefixes, each without a final *.
 std::vector<std::string> read_secret_prefixes(storage::View& view);
 

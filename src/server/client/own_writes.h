@@ -19,9 +19,11 @@ class OwnWrites {
 
   explicit OwnWrites(WriteBatcher& batcher) : batcher_(batcher) {}
 
-  // `caller`: see WriteBatcher::set_caller(), if a client has asked for it.
+  // `caller`: see WriteBatcher::set_caller(), if a client has asked for it. `author`: see
+  // WriteBatcher::sign().
   void send(const std::vector<std::string>& words, Done done,
-            std::string_view caller = command::acl::kNodeAsCaller) {
+            std::string_view caller = command::acl::kNodeAsCaller, std::string_view author = {}) {
+    batcher_.sign(author);
     batcher_.set_caller(caller);
     add({.own = true}, words, std::move(done));
   }

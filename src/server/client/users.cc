@@ -15,6 +15,7 @@
 #include "server/client/loops.h"
 #include "server/client/read_rules.h"
 #include "server/client/renamed_commands.h"
+#include "server/client/settings/option_settings.h"
 #include "server/client/wind_down.h"
 #include "server/peer_services.h"
 #include "server/session/authentication.h"
@@ -25,6 +26,9 @@ namespace kvorum::server {
 namespace acl = command::acl;
 
 namespace {
+
+// For a script that changes the password to reach the next member.
+constexpr UnixMillis kNextMemberMs = 10'000;
 
 using Login = acl::Caller::Login;
 
@@ -101,26 +105,32 @@ void Users::refresh() {
   const uint64_t version = loop_.node.state.shared_version.load();
   const bool has_versions = loop_.node.state.feature_level.load().has_users_versions();
   if (version_) logins_.follow(*version_);
-  if (version == version_ && joining == preliminary_ && !password_.is_outdated(loop_.config()) &&
+  const uint32_t reported = loop_.node.settings_progress.reported.load();
+  const bool shares = loop_.feature_level().has_shared_password() && !joining;
+  if (version == version_ && joining == preliminary_ && reported == reported_ &&
+      shares == shares_password_ && loop_.config().server.requirepass == requirepass_ &&
       has_versions == users_version_.has_value()) {
     return;
   }
   acl::StoredUsers stored;
   acl::SharedPassword password;
-  raft::Configuration cluster;
+  command::Settings pending;
   LocalReader& reader = parts_.reader;
   do {
     reader.finish_turn();  // the version is published before the applied index
   } while (!reader.look([&](const command::DataView& view) {
     stored = acl::read_users(view.rows());
     password = acl::SharedPassword::read(view.rows());
-    cluster = *view.rows().applied_state().configuration;
+    pending = parts_.cluster.settings().pending(view.rows());
     if (has_versions) users_version_ = acl::users_version(view.rows());
   }));
   const bool by_cluster = std::exchange(version_, version) != version || joining != preliminary_;
-  password_.follow(std::move(password), cluster, acl::needs_no_login(stored), joining);
-  replicated_ = !stored.empty();
-  if (!replicated_) stored = loop_.node.initial_users;
+  reported_ = reported;
+  shares_password_ = shares;
+  requirepass_ = loop_.config().server.requirepass;
+  stored = stored.empty() ? loop_.node.initial_users
+                          : command::changed_users(std::move(stored), pending);
+  follow_password(std::move(password), pending, acl::needs_no_login(stored));
   stored.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
   std::erase_if(accounts_,
                 [&stored](const auto& account) { return !stored.contains(account.first); });
@@ -137,6 +147,32 @@ void Users::refresh() {
   update_sessions(by_cluster);
   logins_.follow(version);
   preliminary_ = joining;
+}
+
+void Users::follow_password(acl::SharedPassword stored, const command::Settings& pending,
+                            bool is_open) {
+  const bool had_password =
+      !(reported_ == 0 && accounts_.empty() ? stored : password_).hashes().empty();
+  password_ = std::move(stored);
+  if (const auto edited = pending.find(command::setting::kPassword); edited != pending.end()) {
+    password_.set(command::password_hashes_of(edited->second), 0);
+  }
+  if (loop_.number == 0 && shares_password_ && is_open && had_password &&
+      password_.hashes().empty()) {
+    log_warning("the password of requirepass is removed, so clients need no login any more");
+  }
+}
+
+// While they are not shared, they follow a CONFIG SET at once.
+acl::PasswordHashes Users::password_hashes() const {
+  return shares_password_ ? password_.hashes()
+                          : hashes_of_requirepass(*loop_.node.settings.snapshot());
+}
+
+bool Users::has_other_password() const {
+  const acl::PasswordHashes& hashes = password_.hashes();
+  return shares_password_ && !hashes.empty() &&
+         std::ranges::count(hashes, acl::hash_password(requirepass_)) == 0;
 }
 
 std::shared_ptr<const Account> Users::make_account(std::string_view stored) const {
@@ -159,9 +195,9 @@ std::shared_ptr<const Account> Users::make_account(std::string_view stored) cons
 
 void Users::apply_options(acl::User& user) const {
   if (user.name != acl::kDefaultUser) return;
-  const acl::PasswordHashes hashes = password_.hashes();
+  const acl::PasswordHashes hashes = password_hashes();
   // A node's configured users add no password to the cluster's.
-  if (hashes.empty() || !password_.is_shared()) {
+  if (hashes.empty() || !shares_password_) {
     add_configured_protection(user, loop_.config(), loop_.node);
   }
   add_passwords(user, hashes);
@@ -222,8 +258,9 @@ bool Users::outlasts_its_login(const Session& session) const {
 }
 
 bool Users::is_just_replaced(std::string_view name, std::string_view password_hash) const {
-  return name == acl::kDefaultUser && find(name)->user.enabled &&
-         password_.was_just_replaced(password_hash, parts_.reader.now(loop_.now()));
+  const UnixMillis now = parts_.reader.now(loop_.now());
+  return name == acl::kDefaultUser && find(name)->user.enabled && has_other_password() &&
+         password_.was_replaced(password_hash, now - std::min(now, kNextMemberMs));
 }
 
 void Users::renew_states(Session& session, const Account& before) {
@@ -344,7 +381,9 @@ bool Users::is_right(const Session& session, std::string_view name,
   if (uses_port_password(session)) return session.account->user.accepts(password);
   const std::shared_ptr<const Account> account = find(name);
   if (account == nullptr) return acl::User().accepts(password);
-  if (session.port->of_node && name == acl::kDefaultUser && password_.stands_in(password)) {
+  // The node's own clients come with its option.
+  if (session.port->of_node && name == acl::kDefaultUser && has_other_password() &&
+      password == requirepass_) {
     return account->user.enabled;
   }
   return account->user.accepts(password);
@@ -359,7 +398,7 @@ bool Users::tolerates(const Session& session, std::string_view name,
 bool Users::logs_in_by_setting(const Session& session, const command::CommandSpec& spec,
                                command::Args args) const {
   return must_authenticate(session) && args.size() == 4 && !session.transaction.open &&
-         password_.differs_from_option() && password_set_by(spec, args);
+         has_other_password() && sets_setting(spec, args, command::setting::kPassword);
 }
 
 bool Users::log_in(Session& session, std::string_view name, std::string_view password) {
@@ -468,7 +507,7 @@ Status Users::check_requirepass(std::string_view password) const {
 
 Status Users::check_passwords(const acl::User& changed) const {
   if (!loop_.config().redis.replaced || changed.name != acl::kDefaultUser) return ok();
-  const acl::PasswordHashes hashes = password_.hashes();
+  const acl::PasswordHashes hashes = password_hashes();
   const bool keeps = hashes.empty() || std::ranges::count(changed.password_hashes, hashes[0]) > 0;
   return keeps ? ok() : old_password_would_stay();
 }
@@ -476,25 +515,6 @@ Status Users::check_passwords(const acl::User& changed) const {
 bool Users::can_log(command::Args change) const {
   const FeatureLevel needed = level_of(*loop_.node.table.find(change), change);
   return loop_.node.state.feature_level.load().allows(needed);
-}
-
-bool Users::send_initial() {
-  if (replicated_ || loop_.node.initial_users.empty()) return true;
-  std::vector<std::string_view> args{"users", "INITIAL"};
-  for (const auto& [name, user] : loop_.node.initial_users) args.push_back(user);
-  if (!can_log(args)) return false;
-  writes_.add({}, resp::Protocol::kResp2, args);
-  return true;
-}
-
-void Users::send_password_report() {
-  const std::string report = password_.due_report();
-  const std::string_view args[] = {"users", "PASSWORD", report};
-  if (!report.empty()) writes_.add({}, resp::Protocol::kResp2, args);
-}
-
-void Users::change_password(ClientContext& client, std::string_view password) {
-  change(client, "PASSWORD", {password_.request(password)});
 }
 
 // Below the feature level, the others do not share their password.
@@ -516,16 +536,6 @@ void Users::look_after() {
   if (loop_.number == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
     warn_if_others_have_password();
   }
-  const replica::NodeState& state = loop_.node.state;
-  const bool may_write =
-      knows_the_cluster() && state.feature_level.load().has_users() && !state.refuses_writes();
-  const bool reports = loop_.number == 0 && !password_.due_report().empty();
-  const bool has_initial = !replicated_ && !loop_.node.initial_users.empty();
-  if (may_write && (reports || has_initial) && loop_.now() >= next_try_) {
-    next_try_ = loop_.now() + std::chrono::seconds(1);
-    send_initial();
-    if (reports) send_password_report();
-  }
 }
 
 void Users::change(ClientContext& client, std::string_view kind,
@@ -540,8 +550,13 @@ void Users::change(ClientContext& client, std::string_view kind,
   const std::string_view too_long =
       length_refusal(bytes, loop_.config(), loop_.node.state.feature_level.load());
   if (!too_long.empty()) return client.reply().error(too_long);
-  if (!can_log(args) || !send_initial()) return client.reply().error(database_rules_too_early());
-  if (kind == "SET") send_password_report();  // first, because the rules may revoke the password
+  const auto is_limited = [](const auto& account) {
+    return account.second->user.limits_databases();
+  };
+  const bool has_early_users =
+      !loop_.feature_level().has_database_rules() && std::ranges::any_of(accounts_, is_limited);
+  if (!can_log(args) || has_early_users) return client.reply().error(database_rules_too_early());
+  parts_.cluster.settings().declare_now();  // the options must not undo this change
   Session& session = client.session();
   const RequestId request = client.reply_later().request();
   if (session.login.recent != nullptr) session.login.recent->changes_users = true;

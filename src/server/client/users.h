@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "command/acl/shared_password.h"
 #include "command/acl/stored_users.h"
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_parts.h"
-#include "server/client/default_password.h"
 #include "server/client/recent_logins.h"
 #include "server/session/account.h"
 #include "state/denial.h"
@@ -24,11 +24,7 @@ class WriteBatcher;
 class Users {
  public:
   Users(ClusterParts& loop, WriteBatcher& writes)
-      : parts_(loop),
-        loop_(loop.context),
-        writes_(writes),
-        password_(loop_.node, loop_.number == 0),
-        logins_(loop_.node) {}
+      : parts_(loop), loop_(loop.context), writes_(writes), logins_(loop_.node) {}
 
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
@@ -92,9 +88,8 @@ class Users {
   // hold, so a node in place of a Redis refuses a change that would leave a revoked one valid.
   Status check_requirepass(std::string_view password) const;
   Status check_passwords(const command::acl::User& changed) const;
-  // Whether `requirepass` is changed by change_password(), instead of in this node's options.
-  bool shares_password() const { return password_.is_shared(); }
-  void change_password(ClientContext& client, std::string_view password);
+  // Whether `requirepass` is the cluster's, instead of this node's option.
+  bool shares_password() const { return shares_password_; }
   // Sends a command of command/acl/stored_users.h, and replies once it is applied.
   void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words);
   void change_answered(Session& session, std::string_view reply);
@@ -111,9 +106,11 @@ class Users {
   void renew_states(Session& session, const Account& before);
   bool may_keep_listening(const Session& session, const Account& before) const;
   bool can_log(command::Args change) const;
-  // False if the feature level does not allow these users yet.
-  bool send_initial();
-  void send_password_report();
+  void follow_password(command::acl::SharedPassword stored, const command::Settings& pending,
+                       bool is_open);
+  command::acl::PasswordHashes password_hashes() const;
+  // Whether the cluster has a password that is not this node's option.
+  bool has_other_password() const;
   void warn_if_others_have_password();
 
   ClusterParts& parts_;
@@ -122,15 +119,16 @@ class Users {
   // What the accounts were made of.
   std::optional<uint64_t> version_;
   std::optional<uint64_t> users_version_;
-  DefaultPassword password_;
+  uint32_t reported_ = 0;  // see SettingsProgress
+  std::string requirepass_;
+  bool shares_password_ = false;
+  command::acl::SharedPassword password_;  // as it is once the node's options are reported
   command::acl::StoredUsers stored_;
-  bool replicated_ = false;  // otherwise they are the initial ones
   bool preliminary_ = false;
 
   RecentLogins logins_;
   Accounts accounts_;
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
-  Monotonic next_try_{0};                  // to send the initial users and the report
   Monotonic next_question_{0};             // about the passwords of the other members
   std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
 };

@@ -8,10 +8,10 @@
 #include "command/introspection/categories.h"
 #include "command/parse.h"
 #include "config/read_file.h"
-#include "server/client/applied_users.h"
 #include "server/client/client_loop.h"
-#include "server/client/configured_users.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/dispatch/dispatcher.h"
+#include "server/client/settings/configured_users.h"
 #include "server/client/text.h"
 #include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
@@ -70,7 +70,7 @@ void acl_deluser(ClientContext& client, Args args) {
 }
 
 void acl_load(ClientContext& client, Args) {
-  // Only a member needs this for `user` lines, because its start does not apply them.
+  // Redis refuses it for `user` lines. A member may have lines that never applied.
   if (client.loop().config().acl.file.empty() && !client.loop().users().are_shared()) {
     return client.reply().error(kNoUsersFile);
   }
@@ -82,6 +82,7 @@ void acl_load(ClientContext& client, Args) {
   std::vector<std::string> words;
   for (const auto& [name, user] : *users) words.push_back(user);
   client.loop().users().change(client, "REPLACE", words);
+  static_cast<void>(client.loop().cluster().settings().note_saved_users());  // it was just read
 }
 
 void acl_save(ClientContext& client, Args) {
@@ -98,7 +99,7 @@ void acl_save(ClientContext& client, Args) {
         "selector ends with ')'");
   }
   Status saved = replace_file(path, text);
-  if (saved) saved = note_written_users(client.node().settings, client.node().table);
+  if (saved) saved = client.loop().cluster().settings().note_saved_users();
   saved ? client.reply().ok() : client.reply().error("ERR " + saved.error().message);
 }
 

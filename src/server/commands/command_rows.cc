@@ -6,6 +6,7 @@
 
 #include "command/acl/stored_users.h"
 #include "command/families.h"
+#include "command/settings/settings_command.h"
 #include "command/shared/cache_commands.h"
 #include "command/shared/stored_options.h"
 #include "command/shared/subscriber_counts.h"
@@ -22,6 +23,7 @@ void add_all_rows(command::CommandTable& table, Saves saves) {
   table.add(acl_commands());
   table.add(command::acl::stored_user_commands());
   table.add(command::stored_option_commands());
+  table.add(command::settings_commands());
   table.add(command::cache_commands());
   table.add(command::subscriber_count_commands());
   table.add(config_commands());

@@ -1,20 +1,20 @@
 // CONFIG GET, SET, RESETSTAT, REWRITE.
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "config/options.h"
-#include "server/client/applied_users.h"
 #include "server/client/auditing.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/configured_users.h"
-#include "server/client/disk_admission.h"
 #include "server/client/loop_group.h"
+#include "server/client/settings/configured_users.h"
+#include "server/client/settings/option_settings.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/session/authentication.h"
@@ -28,7 +28,7 @@ using command::CommandSpec;
 
 void config_get(ClientContext& client, Args args) {
   auto found = client.node().settings.get(args.subspan(2));
-  client.loop().cluster().cache_settings().show(found);
+  client.loop().cluster().settings().show(found);
   client.reply().map(found.size());
   for (const auto& [name, value] : found) {
     client.reply().bulk(name);
@@ -40,85 +40,83 @@ void write_status(const Status& status, resp::ReplyWriter& reply) {
   status ? reply.ok() : reply.error(status.error().message);
 }
 
-void audit_option(ClientContext& client, Args args, std::string_view name, const Status& status) {
-  const AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kOption,
-                               args, name);
-  status ? audited.note("changed") : audited.note_error(status.error().message);
-}
-
-// Sets all options but a password that the cluster shares, which is only checked.
-Status set_own_options(ClientContext& client, std::vector<RuntimeSettings::Pair> pairs,
-                       std::optional<std::string_view> password) {
-  const NodeServices& node = client.node();
-  if (!password) return node.settings.set(pairs);
-  const Users& users = client.loop().users();
-  if (Status holds = users.check_requirepass(*password); !holds) return holds;
-  // The rest of the log may raise the feature level.
-  if (node.state.loading.active()) {
-    return fail(
-        "{}", node.state.loading.refusal(node.state.applied_index.load(), node.clock.monotonic()));
+// A CONFIG SET. It owns its arguments, because it may have to wait for the log.
+class OptionChange {
+ public:
+  OptionChange(ClientContext& client, Args args) : words_(args.begin() + 2, args.end()) {
+    for (size_t i = 0; i < words_.size(); i += 2) pairs_.emplace_back(words_[i], words_[i + 1]);
+    std::set<const config::Option*> seen;
+    for (const auto& [name, value] : pairs_) {
+      // An unknown name may be a misplaced secret.
+      const config::Option* option = client.node().audit ? config::find_config_name(name) : nullptr;
+      if (option == nullptr || !seen.insert(option).second) break;
+      audited_.emplace_back(client.node(), client.session(), command::AuditRecord::Type::kOption,
+                            args, option->config_name);
+    }
   }
-  if (!users.shares_password()) return node.settings.set(pairs);
-  if (Status valid = RuntimeSettings(*node.settings.snapshot()).set(pairs); !valid) return valid;
-  if (node.state.refuses_writes()) return fail("{}", why_writes_are_refused(node.state));
-  std::erase_if(pairs, [](const auto& pair) { return is_password_option(pair.first); });
-  return node.settings.set(pairs);
-}
+  OptionChange(const OptionChange&) = delete;
+  OptionChange& operator=(const OptionChange&) = delete;
 
-// Of several writes for one command, the reply of the last stands for all.
-std::function<void(std::string)> reply_if_last(ClientContext& client, bool is_last) {
-  if (!is_last) return [](const std::string& /*reply*/) {};
-  return [responder = client.reply_later()](std::string reply) {
-    responder.complete(std::move(reply));
+  // The cluster settings that it has to log first.
+  Result<command::Settings> check(ClientContext& client) const {
+    const Result<Config> changed = client.node().settings.try_set(pairs_);
+    if (!changed) return tl::unexpected(changed.error());
+    command::Settings wanted = named_settings(pairs_, *changed);
+    if (wanted.contains(command::setting::kPassword)) {
+      const Status holds = client.loop().users().check_requirepass(changed->server.requirepass);
+      if (!holds) return tl::unexpected(holds.error());
+    }
+    return client.loop().cluster().settings().to_be_logged(client.session(), std::move(wanted));
+  }
+
+  // Sets the node's options if all has gone well so far, so that CONFIG REWRITE saves no value
+  // that the cluster has refused.
+  Status finish(RuntimeSettings& settings, const Status& so_far) const {
+    Status status = so_far ? settings.set(pairs_) : so_far;
+    for (const AuditedCommand& each : audited_) {
+      status ? each.note("changed") : each.note_error(status.error().message);
+    }
+    return status;
+  }
+
+ private:
+  std::vector<std::string> words_;
+  std::vector<RuntimeSettings::Pair> pairs_;
+  std::vector<AuditedCommand> audited_;
+};
+
+void change_cluster(ClientContext& client, std::shared_ptr<const OptionChange> change,
+                    const command::Settings& wanted) {
+  ClientLoop& loop = client.loop();
+  Session& session = client.session();
+  const bool changes_users = wanted.contains(command::setting::kPassword);
+  if (changes_users && session.login.recent != nullptr) session.login.recent->changes_users = true;
+  const auto applied = [&loop, changes_users, change = std::move(change),
+                        responder = client.reply_later()](const std::string& reply) {
+    Session* const caller = loop.sessions().find(responder.request().session);
+    if (changes_users && caller != nullptr) loop.users().change_answered(*caller, reply);
+    const Status logged =
+        reply.starts_with('-') ? fail("{}", reply.substr(1, reply.size() - 3)) : ok();
+    const auto answer = [responder, status = change->finish(loop.node().settings, logged)] {
+      responder.reply([&status](resp::ReplyWriter& writer) { write_status(status, writer); });
+    };
+    logged ? loop.cluster().settings().spread(answer) : answer();
   };
+  loop.cluster().settings().change(session, wanted, applied);
 }
 
 void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
   Users& users = client.loop().users();
-  const CommandSpec& spec = *client.node().table.find(args);
-  if (users.logs_in_by_setting(client.session(), spec, args) &&
+  if (users.logs_in_by_setting(client.session(), *client.node().table.find(args), args) &&
       !users.log_in(client.session(), command::acl::kDefaultUser, args.back())) {
     return client.reply().error(kLoginRequired);
   }
-  std::vector<RuntimeSettings::Pair> pairs;
-  for (size_t i = 2; i < args.size(); i += 2) pairs.emplace_back(args[i], args[i + 1]);
-  const std::optional<std::string_view> password = password_set_by(spec, args);
-  SecretPrefixes& secrets = client.loop().cluster().secrets();
-  const bool sets_secrets = sets_secret_prefixes(spec, args);
-  const auto prefixes =
-      sets_secrets ? secrets.wanted_by(client.session(), pairs) : std::vector<std::string>();
-  CacheSettings& caches = client.loop().cluster().cache_settings();
-  const auto cache_options = caches.wanted_by(pairs);
-  const Status status = prefixes.and_then([&](const auto& /*prefixes*/) {
-    return cache_options.and_then(
-        [&](const auto& /*options*/) { return set_own_options(client, pairs, password); });
-  });
-  std::set<const config::Option*> audited;
-  for (const auto& [name, value] : pairs) {
-    // An unknown name may be a misplaced secret.
-    const config::Option* option = client.node().audit ? config::find_config_name(name) : nullptr;
-    if (option == nullptr || !audited.insert(option).second) break;
-    audit_option(client, args, option->config_name, status);
-  }
-  const bool shares_option = status && sets_shared_option(spec, args);
-  const bool shares_password = status && password && users.shares_password();
-  if (status && *cache_options) {
-    const bool is_last = !sets_secrets && !shares_option && !shares_password;
-    caches.change(client.session(), **cache_options, reply_if_last(client, is_last));
-    if (is_last) return;
-  }
-  if (status && sets_secrets) {
-    const bool is_last = !shares_option && !shares_password;
-    secrets.replace(client.session(), *prefixes, reply_if_last(client, is_last));
-    if (is_last) return;
-  }
-  if (shares_password) {
-    if (shares_option) client.loop().cluster().options().share_unanswered(client.session(), args);
-    return users.change_password(client, *password);
-  }
-  if (shares_option) return client.loop().cluster().options().share(client, args);
-  write_status(status, client.reply());
+  auto change = std::make_shared<const OptionChange>(client, args);
+  const Result<command::Settings> wanted = change->check(client);
+  if (wanted && !wanted->empty()) return change_cluster(client, std::move(change), *wanted);
+  const Status checked = wanted ? ok() : tl::unexpected(wanted.error());
+  write_status(change->finish(client.node().settings, checked), client.reply());
 }
 
 // While `requirepass` is set, the default user gets no new line. It keeps an old one only with
@@ -144,7 +142,7 @@ config::UserLines current_user_lines(const Users& users, const Config& config) {
 }
 
 // As in Redis, a redis.conf also gets the users, unless they have a file of their own. A member's
-// lines stay, because they may have edits that wait for ACL LOAD.
+// lines stay, because they may have edits that wait for its next start.
 Status rewrite_options(ClientContext& client) {
   const NodeServices& node = client.node();
   const Users& users = client.loop().users();
@@ -157,13 +155,15 @@ Status rewrite_options(ClientContext& client) {
     return fail("ERR Rewriting config file: a start would refuse {}", readable.error().message);
   }
   if (Status written = node.settings.rewrite(config.redis.users); !written) return written;
-  const Status noted = note_written_users(node.settings, node.table);
+  const Status noted = client.loop().cluster().settings().note_saved_users();
   return noted ? ok() : fail("ERR {}", noted.error().message);
 }
 
 void config_rewrite(ClientContext& client, Args args) {
   const Status status = rewrite_options(client);
-  audit_option(client, args, {}, status);
+  const AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kOption,
+                               args, {});
+  status ? audited.note("changed") : audited.note_error(status.error().message);
   write_status(status, client.reply());
 }
 

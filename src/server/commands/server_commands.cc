@@ -42,7 +42,7 @@ void info(ClientContext& client, Args args) {
       if (counts.keys != 0) request.databases.emplace_back(database, counts);
     }
   }));
-  request.caches = client.loop().cluster().cache_settings().caches();
+  request.caches = client.loop().cluster().settings().caches();
   request.database = client.session().database;
   Responder responder = client.reply_later();
   node.loops.gather<LoopStats>(

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/notify_flags.h"
 #include "command/spec.h"
-#include "config/notify_flags.h"
 #include "state/event.h"
 #include "state/history.h"
 

@@ -40,6 +40,19 @@ IndexedKey::Large measured(Keyspace& keys, const storage::Record& record,
   return {now.body, std::min(bytes, bytes_max), now.count};
 }
 
+// A key's row without its deadline. The key is qualified.
+IndexedKey sized(Keyspace& keys, std::string_view key, const storage::Record& record,
+                 const std::optional<IndexedKey::Large>& before, uint64_t written_bytes) {
+  IndexedKey row{bytes_of_key_rows(key.size(), record)};
+  if (record.header.type == storage::kChunkedString) {
+    row.bytes += StringHead::decode(record.value).size;
+  } else if (record.header.type != storage::ValueType::kString && read_large(record.value)) {
+    row.large = measured(keys, record, before, written_bytes);
+    row.bytes += row.large->body_bytes;
+  }
+  return row;
+}
+
 // Whether the rows of an index stay right if its database gets the other policy.
 bool has_same_rows(EvictionPolicy left, EvictionPolicy right) {
   return left == right || (is_volatile(left) == is_volatile(right) &&
@@ -169,13 +182,9 @@ void CacheKeeper::count_key(Keyspace& keys, CacheIndex& index, std::string_view 
     const bool by_deadline =
         caches_.rules.limit_of(index.database).policy == EvictionPolicy::kVolatileTtl;
     is_evictable = caches_.rules.may_evict(index.database, key, header.deadline != 0);
-    now = {bytes_of_key_rows(qualified.view().size(), *record), by_deadline ? header.deadline : 0};
-    if (header.type == storage::kChunkedString) {
-      now->bytes += StringHead::decode(record->value).size;
-    } else if (header.type != storage::ValueType::kString && read_large(record->value)) {
-      now->large = measured(keys, *record, old ? old->large : std::nullopt, written_bytes);
-      now->bytes += now->large->body_bytes;
-    }
+    const UnixMillis deadline = by_deadline ? header.deadline : 0;
+    now = sized(keys, qualified, *record, old ? old->large : std::nullopt, written_bytes);
+    now->deadline = deadline;
   }
   if (old == now && (!old || was_evictable == is_evictable)) return;
   usage_changed_ = true;
@@ -217,6 +226,18 @@ void CacheKeeper::count_more(Keyspace& keys, uint64_t keys_max) {
       });
   for (const std::string& name : names) count_key(keys, *index, name, 0);
   usage_changed_ = true;
+}
+
+bool count_exceeds(Keyspace& keys, const std::vector<uint32_t>& databases, uint64_t bytes_max) {
+  uint64_t bytes = 0;
+  for (const uint32_t database : databases) {
+    keys.keys().for_each_from(
+        database, "", [&](std::string_view key, const storage::Record& record) {
+          bytes += sized(keys, joined_qualified(database, key), record, std::nullopt, 0).bytes;
+          return bytes <= bytes_max;
+        });
+  }
+  return bytes > bytes_max;
 }
 
 // The rows of caches can only exist here if version 1.0 has restored a later backup. It does not

@@ -70,6 +70,10 @@ class CacheKeeper {
   std::string value_;
 };
 
+// Whether these databases would count for more than `bytes_max` as caches. It reads all of their
+// keys, until they do.
+bool count_exceeds(Keyspace& keys, const std::vector<uint32_t>& databases, uint64_t bytes_max);
+
 // For the entry that raises the feature level to 11.
 void hold_back_eviction(storage::Transaction& transaction);
 

@@ -7,7 +7,6 @@
 #include "server/client/local_reader.h"
 #include "server/client/loops.h"
 #include "server/client/messages/message_exchange.h"
-#include "server/client/read_rules.h"
 #include "server/peer_services.h"
 #include "state/keyspace.h"
 
@@ -25,9 +24,7 @@ ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalRead
     : loop_{context, scheduler, reader, subscribers, redirects, wind_down, *this},
       writes_(writes),
       surveys_(loop_),
-      options_(loop_),
-      secrets_(loop_),
-      cache_settings_(context, reader, writes_),
+      settings_(loop_),
       evictor_(context, reader, writes_),
       reports_(context, writes_, surveys_),
       dead_reporters_(context, writes_, surveys_),
@@ -36,22 +33,16 @@ ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalRead
 }
 
 void ClusterShare::refresh() {
+  settings_.refresh();
   const uint64_t version = loop_.context.node.state.shared_version.load();
   if (version == version_) return;
-  command::StoredOption option;
-  std::vector<std::string> secret_prefixes;
   LocalReader& reader = loop_.reader;
   do {
     reader.finish_turn();  // the version is published before the applied index
-  } while (!reader.look([&](const command::DataView& view) {
-    reporters_ = command::read_reporters(view.rows());
-    option = SharedOptions::read(view.rows());
-    secret_prefixes = command::read_secret_prefixes(view.rows());
-  }));
+  } while (!reader.look(
+      [&](const command::DataView& view) { reporters_ = command::read_reporters(view.rows()); }));
   version_ = version;
   if (loop_.context.number != 0) return;
-  options_.follow(std::move(option));
-  secrets_.follow(std::move(secret_prefixes));
   dead_reporters_.look(reporters_);
 }
 
@@ -95,8 +86,8 @@ void ClusterShare::finish_turn() {
 // The operator may have restarted this node to raise a limit, so its options come first.
 void ClusterShare::evict() {
   if (!has_to_evict(loop_.context.node.state)) return;
-  cache_settings_.declare();
-  if (cache_settings_.is_declared()) evictor_.work();
+  settings_.declare();
+  if (settings_.is_declared()) evictor_.work();
 }
 
 // All members hear of them, because any may be the next to choose victims.
@@ -108,14 +99,12 @@ void ClusterShare::tell_of_reads(size_t reads_min) {
 }
 
 void ClusterShare::look_after() {
-  const bool caught_up = knows_the_cluster(loop_.context.node.state);
   refresh();
-  if (caught_up) options_.caught_up();
-  if (caught_up) secrets_.declare();
   receivers_.clear();  // links come and go
   surveys_.look_after();
   if (loop_.context.number != 0) return;
-  cache_settings_.look_after();
+  settings_.look_after();
+  loop_.context.node.state.key_uses.set_has_peers(loop_.context.node.state.has_peers.load());
   tell_of_reads(1);
   dead_reporters_.look(reporters_);
   loop_.context.loops.messages().look_after();

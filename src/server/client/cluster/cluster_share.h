@@ -11,16 +11,14 @@
 #include <vector>
 
 #include "base/string_hash.h"
-#include "server/client/cache/cache_settings.h"
 #include "server/client/cache/evictor.h"
 #include "server/client/cluster/cluster_parts.h"
 #include "server/client/cluster/dead_reporters.h"
-#include "server/client/cluster/secret_prefixes.h"
-#include "server/client/cluster/shared_options.h"
 #include "server/client/cluster/subscriber_reports.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/messages/publisher.h"
 #include "server/client/own_writes.h"
+#include "server/client/settings/cluster_settings.h"
 
 namespace kvorum::server {
 
@@ -34,9 +32,7 @@ class ClusterShare {
   OwnWrites& writes() { return writes_; }
   Surveys& surveys() { return surveys_; }
   ClusterParts& parts() { return loop_; }
-  SharedOptions& options() { return options_; }
-  SecretPrefixes& secrets() { return secrets_; }
-  CacheSettings& cache_settings() { return cache_settings_; }
+  ClusterSettings& settings() { return settings_; }
   SubscriberReports& reports() { return reports_; }
   Publisher& publisher() { return publisher_; }
 
@@ -57,9 +53,7 @@ class ClusterShare {
   ClusterParts loop_;
   OwnWrites writes_;
   Surveys surveys_;
-  SharedOptions options_;
-  SecretPrefixes secrets_;
-  CacheSettings cache_settings_;
+  ClusterSettings settings_;
   Evictor evictor_;
   SubscriberReports reports_;
   DeadReporters dead_reporters_;

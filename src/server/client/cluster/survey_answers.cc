@@ -111,7 +111,7 @@ void answer_when_applied(ClusterParts& loop, const SurveyWords& question, Survey
   loop.cluster.surveys().when_applied(index,
                                       [&loop, of_option, done = std::move(done)](bool reached) {
                                         if (!of_option || !reached) return done({});
-                                        loop.cluster.options().adopt([done] { done({}); });
+                                        loop.cluster.settings().adopt([done] { done({}); });
                                       });
 }
 

@@ -50,8 +50,7 @@ Dispatch::Dispatch(const Parts& parts)
       tracking_(parts.tracking),
       reader_(parts.reader),
       writes_(parts.writes),
-      secrets_(parts.cluster.secrets()),
-      cache_settings_(parts.cluster.cache_settings()),
+      settings_(parts.cluster.settings()),
       answers_(context_, users_, parts.monitors, tracking_),
       admission_(context_, scheduler_, parts.read_points, users_, answers_),
       short_reads_(context_, reader_, answers_),
@@ -105,8 +104,7 @@ void Dispatch::begin_commands() {
   const FeatureLevel level = context_.feature_level();
   writes_.set_value_bytes_max(write_limits_of(context_.config(), level).value_bytes);
   if (level.has_work_limits()) writes_.set_work_limits(work_limits_of(context_.config(), level));
-  secrets_.declare();
-  cache_settings_.declare();
+  settings_.declare();
 }
 
 // The command in `args_` has read the store, and `input` follows it.

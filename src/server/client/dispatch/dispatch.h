@@ -13,8 +13,7 @@
 namespace kvorum::server {
 
 class ClusterShare;
-class CacheSettings;
-class SecretPrefixes;
+class ClusterSettings;
 
 class InputPacing;
 class MemoryShare;
@@ -75,8 +74,7 @@ class Dispatch {
   ClientTracking& tracking_;
   LocalReader& reader_;
   WriteBatcher& writes_;
-  SecretPrefixes& secrets_;
-  CacheSettings& cache_settings_;
+  ClusterSettings& settings_;
 
   // In this order because later parts use earlier ones.
   WritingScripts writing_scripts_;

@@ -6,11 +6,10 @@
 
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
-#include "server/client/cluster/secret_prefixes.h"
-#include "server/client/cluster/shared_options.h"
 #include "server/client/disk_admission.h"
 #include "server/client/hello.h"
 #include "server/client/monitors.h"
+#include "server/client/settings/option_settings.h"
 #include "server/client/text.h"
 #include "server/client/transaction_reads.h"
 #include "server/client/users.h"
@@ -308,7 +307,8 @@ Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
 bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
   if (session.input.command_end <= session.read_point.granted_to) return false;
   // Another member may just have been given this password (Users::logs_in_by_setting).
-  if (session.login.recent != nullptr && password_set_by(*call.spec, call.args) &&
+  if (session.login.recent != nullptr &&
+      sets_setting(*call.spec, call.args, command::setting::kPassword) &&
       users_.shares_password() && !queues(session, call) && can_learn_of_users(session)) {
     return true;
   }
@@ -318,10 +318,7 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
                         (for_leader ? users_.are_checked_only_here() : users_.may_be_outdated());
     if (!doubts || queues(session, call)) return false;
     return for_leader || call.is(Role::kExec) || is_write(*call.spec) ||
-           call.is(Role::kChangesUsers) || password_set_by(*call.spec, call.args) ||
-           sets_secret_prefixes(*call.spec, call.args) ||
-           (node_.state.feature_level.load().has_one_server() &&
-            sets_shared_option(*call.spec, call.args));
+           call.is(Role::kChangesUsers) || sets_setting(*call.spec, call.args);
   }
   if (call.is(Role::kAuth) && call.args.size() == 2) {
     return can_learn_of_users(session) &&

@@ -1,4 +1,4 @@
-#include "config/notify_flags.h"
+#include "base/notify_flags.h"
 
 namespace kvorum {
 

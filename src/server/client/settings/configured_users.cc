@@ -1,4 +1,4 @@
-#include "server/client/configured_users.h"
+#include "server/client/settings/configured_users.h"
 
 #include <algorithm>
 

@@ -1,0 +1,314 @@
+#include "server/client/settings/cluster_settings.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "config/options.h"
+#include "server/client/auditing.h"
+#include "server/client/cluster/cluster_share.h"
+#include "server/client/delivery/subscribers.h"
+#include "server/client/disk_admission.h"
+#include "server/client/local_reader.h"
+#include "server/client/loops.h"
+#include "server/client/read_rules.h"
+#include "server/client/settings/configured_users.h"
+#include "server/client/settings/option_settings.h"
+#include "server/session/authentication.h"
+
+namespace kvorum::server {
+
+namespace setting = command::setting;
+
+namespace {
+
+template <class Number>
+void raise_to(std::atomic<Number>& highest, Number value) {
+  for (Number old = highest.load(); old < value && !highest.compare_exchange_weak(old, value);) {
+  }
+}
+
+// `read` gets a view that has whatever NodeState::shared_version counts.
+template <class Read>
+void look_at_shared(LocalReader& reader, const Read& read) {
+  do {
+    reader.finish_turn();  // the version is published before the applied index
+  } while (!reader.look([&read](const command::DataView& view) { read(view.rows()); }));
+}
+
+}  // namespace
+
+ClusterSettings::ClusterSettings(ClusterParts& loop)
+    : loop_(loop), joins_(loop.context.node.state.joining()), log_(loop.context) {}
+
+// Reporting
+
+command::SettingsReport ClusterSettings::make_report(storage::View& view) const {
+  const NodeServices& node = loop_.context.node;
+  const Config& started = node.settings.started();
+  command::SettingsReport report{.node = node.identity.node.value(),
+                                 .run = node.identity.run,
+                                 .is_late = node.settings_progress.has_early_change.load(),
+                                 .source = user_source_of(started, node.settings.has_file()),
+                                 .options = given_settings(started, node.initial_users),
+                                 .registry_prefixes = node.registry_prefixes};
+  report.imposes_users = report.source == command::UserSource::kRedis && !has_users_record(started);
+  const bool is_held_back =
+      !view.applied_state().configuration->level.has_caches() ||
+      command::CacheRules::read(view).value_or(command::CacheRules()).held_back;
+  if (is_held_back && !started.given.cache_policy) report.options.erase(setting::kPolicy);
+  return report;
+}
+
+// As in Redis, a dump is loaded whole before anything is evicted.
+void ClusterSettings::send_report() {
+  const replica::NodeState& state = loop_.context.node.state;
+  if (is_in_flight_ || state.loading.active() || state.loading.prepares() || state.joining() ||
+      state.read_only.load()) {
+    return;
+  }
+  is_in_flight_ = true;
+  send({}, nullptr, [this](const std::string& /*reply*/) { is_in_flight_ = false; });
+}
+
+void ClusterSettings::send(const command::Settings& wanted, const Session* session, Done done) {
+  NodeServices& node = loop_.context.node;
+  SettingsProgress& progress = node.settings_progress;
+  FeatureLevel level;
+  command::SettingsReport report;
+  LoggedCommands commands;
+  look_at_shared(loop_.reader, [&](storage::View& view) {
+    level = view.applied_state().configuration->level;
+    report = make_report(view);
+    commands.clear();
+    if (!level.has_settings()) {
+      commands = earlier_commands(node, view, joins_, wanted);
+    } else if (!command::SettingsLedger::read(view).knows(report.node) &&
+               (progress.reported.load() != 0 || has_earlier_start(node, view))) {
+      commands = earlier_commands(node, view, joins_, {});
+    }
+  });
+  {
+    const std::lock_guard lock(progress.mutex);
+    report.saves = progress.saves.load();
+    report.saved = progress.saved;
+  }
+  report.wanted = wanted;
+  if (level.has_settings()) commands.push_back({"settings", report.encode()});
+  // The reply of the last command stands for all, unless an earlier one has failed.
+  const auto error = std::make_shared<std::string>();
+  const auto finish = [&node, level, report = std::move(report), error,
+                       then = std::move(done)](std::string_view reply) {
+    if (!error->empty()) reply = *error;
+    if (!reply.starts_with('-')) {
+      update_earlier_record(node.settings.started(), level,
+                            report.saves > 0 ? report.saved : report.options);
+      raise_to(node.settings_progress.saves_reported, report.saves);
+      raise_to(node.settings_progress.reported, level.number() + 1);
+    }
+    then(std::string(reply));
+  };
+  if (commands.empty()) return finish("+OK\r\n");
+  for (const std::vector<std::string>& words : commands) {
+    OwnWrites::Done answered = [error](std::string_view reply) {
+      if (reply.starts_with('-')) *error = reply;
+    };
+    if (&words == &commands.back()) answered = finish;
+    if (session == nullptr) {
+      loop_.cluster.writes().send(words, std::move(answered));
+    } else {
+      loop_.cluster.writes().send(words, std::move(answered), caller_of(*session),
+                                  logged_author(node, *session));
+    }
+  }
+}
+
+Status ClusterSettings::note_saved_users() {
+  NodeServices& node = loop_.context.node;
+  SettingsProgress& progress = node.settings_progress;
+  {
+    const std::lock_guard lock(progress.mutex);
+    const auto users = read_configured_users(*node.settings.snapshot(), node.table);
+    if (!users) {
+      return fail("the users were written, but a restart would undo later changes to them: {}",
+                  users.error().message);
+    }
+    progress.saved = given_users(*users);
+    progress.saves.fetch_add(1);
+  }
+  is_in_flight_ = false;  // later changes of the users must follow this report
+  declare();
+  return ok();
+}
+
+void ClusterSettings::look_after() {
+  const replica::NodeState& state = loop_.context.node.state;
+  if (!knows_the_cluster(state) || state.joining()) return;
+  declare();
+  if (!is_declared()) return;
+  refresh();
+  log_.look_after(values_, loop_.reader.view());
+}
+
+// Following
+
+command::Settings ClusterSettings::pending(storage::View& view) const {
+  const NodeServices& node = loop_.context.node;
+  const raft::Configuration cluster = *view.applied_state().configuration;
+  const uint32_t reported = node.settings_progress.reported.load();
+  if (node.state.joining() || (cluster.level.has_settings() && reported > cluster.level.number())) {
+    return {};
+  }
+  const command::Settings current = command::read_settings(view, /*with_users=*/true);
+  command::Settings changes;
+  if (reported == 0)
+    changes = command::SettingsLedger::read(view).hear(make_report(view), current, cluster);
+  if (const auto users = users_after_earlier_edits(node, view)) {
+    for (const auto& [name, value] : current) {
+      if (command::is_user_setting(name)) changes[name].clear();
+    }
+    for (auto& [name, value] : command::user_settings(*users)) changes[name] = std::move(value);
+  }
+  // Until the cluster has notifications, they are each node's own.
+  if (!current.contains(setting::kNotify)) {
+    changes[setting::kNotify] = loop_.context.config().watch.notify_keyspace_events.to_string();
+  }
+  return changes;
+}
+
+void ClusterSettings::refresh() {
+  const NodeServices& node = loop_.context.node;
+  const std::tuple now(node.state.shared_version.load(), node.settings_progress.reported.load(),
+                       node.state.joining());
+  if (now == read_at_ || node.state.loading.active()) return;
+  read_at_ = now;
+  command::Settings values;
+  look_at_shared(loop_.reader, [&](storage::View& view) {
+    values = pending(view);
+    std::erase_if(values, [](const auto& each) { return command::is_user_setting(each.first); });
+    values.merge(command::read_settings(view, /*with_users=*/false));
+  });
+  if (node.state.joining()) values = settings_of(node.settings.started());
+  values_ = std::move(values);
+  if (loop_.context.number == 0) pass_to_options();
+}
+
+void ClusterSettings::pass_to_options() {
+  const NotifyFlags letters = loop_.context.config().watch.notify_keyspace_events;
+  const bool has_secrets = !command::setting_in(values_, setting::kSecret).empty();
+  // Events that the applier has dropped may make a loop read a whole batch from the history.
+  command::KeyInterest& interest = loop_.context.node.state.interest;
+  if (std::exchange(has_secrets_, has_secrets) != has_secrets) {
+    has_secrets ? interest.add_all_names() : interest.remove_all_names();
+  }
+  const command::Settings shown = settings_of(loop_.context.config());
+  const bool is_shown = std::ranges::all_of(shown, [this](const auto& each) {
+    return each.first == setting::kPassword ||
+           each.second == command::setting_in(values_, each.first);
+  });
+  if (is_shown) return;
+  loop_.context.node.settings.adopt([this](Config& config) { store_settings(values_, config); });
+  if (letters != loop_.context.config().watch.notify_keyspace_events) update_loops([] {});
+}
+
+command::Caches ClusterSettings::caches() {
+  refresh();
+  command::Caches caches = command::Caches::read(loop_.reader.view());
+  caches.rules.options = command::changed_cache_options(caches.rules.options, values_);
+  return caches;
+}
+
+void ClusterSettings::show(std::vector<std::pair<std::string, std::string>>& options) {
+  std::optional<Config> shown;
+  for (auto& [name, value] : options) {
+    if (setting_name_of(name).empty()) continue;
+    if (!shown) {
+      refresh();
+      shown = loop_.context.config();
+      if (read_at_) store_settings(values_, *shown);
+      if (loop_.context.feature_level().has_shared_password() && read_at_) {
+        shown->server.requirepass =
+            command::setting_in(values_, setting::kPassword);  // stays hidden
+      }
+    }
+    value = config::find_config_name(name)->value.config_text(*shown);
+  }
+}
+
+// CONFIG SET
+
+Result<command::Settings> ClusterSettings::to_be_logged(const Session& session,
+                                                        command::Settings wanted) {
+  if (wanted.empty()) return wanted;
+  NodeServices& node = loop_.context.node;
+  const replica::NodeState& state = node.state;
+  // The transaction's writes are logged first.
+  for (const char* name : {setting::kVersioned, setting::kSecret}) {
+    if (session.running && wanted.contains(name)) {
+      return fail("ERR set {} outside of a transaction", name);
+    }
+  }
+  refresh();
+  // Programs repeat their settings. A node that cannot write still confirms what it shows.
+  const command::Settings& shown = read_at_ ? values_ : settings_of(loop_.context.config());
+  const bool is_same = std::ranges::all_of(wanted, [&shown](const auto& each) {
+    return each.first != setting::kPassword &&
+           each.second == command::setting_in(shown, each.first);
+  });
+  const bool is_loading = state.loading.active() || state.loading.prepares();
+  if (is_same && (is_loading || state.refuses_writes() || state.leader_id.load() == 0)) {
+    return command::Settings();
+  }
+  if (is_loading) {
+    return fail("{}", state.loading.refusal(state.applied_index.load(), node.clock.monotonic()));
+  }
+  const FeatureLevel level = loop_.context.feature_level();
+  if (!level.has_settings()) node.settings_progress.has_early_change.store(true);
+  command::Settings logged;
+  for (auto& [name, value] : wanted) {
+    const FeatureLevel needed = level_of_setting(name, value);
+    if (level.allows(needed)) {
+      logged[name] = std::move(value);
+    } else if (name != setting::kPassword && name != setting::kNotify &&
+               value != command::setting_in(shown, name)) {
+      return fail(
+          "ERR {} needs feature level {}, and the cluster is at {}: upgrade every member first",
+          name, needed, level);
+    }
+  }
+  if (!logged.empty() && state.joining()) return fail("{}", replica::kStillJoining);
+  if (logged.contains(setting::kPassword) && state.refuses_writes()) {
+    return fail("{}", why_writes_are_refused(state));
+  }
+  return logged;
+}
+
+void ClusterSettings::change(const Session& session, const command::Settings& wanted,
+                             Done applied) {
+  send(wanted, &session, std::move(applied));
+}
+
+void ClusterSettings::spread(std::function<void()> done) {
+  const SurveyWords question{survey::kOptionSet,
+                             std::to_string(loop_.context.node.state.applied_index.load())};
+  loop_.cluster.surveys().ask_others(question, [this, then = std::move(done)](const SurveyWords&) {
+    loop_.context.loops.post_to<ClusterParts>(
+        0, [then](ClusterParts& first) { first.cluster.settings().adopt(then); });
+  });
+}
+
+void ClusterSettings::adopt(std::function<void()> done) {
+  read_at_.reset();  // the options may have got a value that the cluster has replaced since
+  refresh();
+  update_loops(std::move(done));
+}
+
+void ClusterSettings::update_loops(std::function<void()> done) {
+  const auto listen = [](ClusterParts& loop) {
+    loop.subscribers.update_listening();
+    return char{};
+  };
+  loop_.context.loops.collect<ClusterParts, char>(
+      loop_.context.number, listen, [then = std::move(done)](const std::vector<char>&) { then(); });
+}
+
+}  // namespace kvorum::server

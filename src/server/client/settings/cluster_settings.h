@@ -1,0 +1,84 @@
+// ClusterSettings: takes the node's options and CONFIG SET into the cluster settings
+// (command/settings/), and follows their values. Only loop 0 passes the values to the node's
+// options, so an older value never replaces a newer one. Used by the loop's thread only.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "command/settings/settings_ledger.h"
+#include "server/client/cluster/cluster_parts.h"
+#include "server/client/settings/earlier_reports.h"
+#include "server/client/settings/settings_log.h"
+#include "server/session/session.h"
+#include "state/cache/caches.h"
+
+namespace kvorum::server {
+
+class ClusterSettings {
+ public:
+  // Gets the reply in RESP2.
+  using Done = std::function<void(std::string reply)>;
+
+  // Create it before the node serves clients.
+  explicit ClusterSettings(ClusterParts& loop);
+
+  // Call this before commands run. So each loop logs the node's options ahead of its first write.
+  void declare() {
+    if (!is_declared() && loop_.context.node.state.leader_id.load() != 0) send_report();
+  }
+  // The same for a write that follows at once, and may have to wait for a leader.
+  void declare_now() {
+    if (!is_declared()) send_report();
+  }
+  bool is_declared() const {
+    const SettingsProgress& progress = loop_.context.node.settings_progress;
+    return progress.reported.load() > loop_.context.feature_level().number() &&
+           progress.saves_reported.load() == progress.saves.load();
+  }
+  // Call this regularly on loop 0.
+  void look_after();
+  // Call this before commands run or changes are delivered. Cheap if nothing has changed.
+  void refresh();
+
+  // What the node's options are going to change. It applies here already, also without a leader.
+  command::Settings pending(storage::View& view) const;
+  command::Caches caches();
+  // Gives the results of CONFIG GET the cluster's values.
+  void show(std::vector<std::pair<std::string, std::string>>& options);
+
+  // The part of a CONFIG SET that has to be logged. The error is its reply.
+  Result<command::Settings> to_be_logged(const Session& session, command::Settings wanted);
+  // Logs that part. `applied` runs in the loop's thread as soon as the outcome is known.
+  void change(const Session& session, const command::Settings& wanted, Done applied);
+  // Behind a successful change. Calls `done` once all members and loops follow it.
+  void spread(std::function<void()> done);
+  // For loop 0. The same for this node alone.
+  void adopt(std::function<void()> done);
+
+  // Call this after the node has written its users to its options, or loaded them from there.
+  Status note_saved_users();
+
+ private:
+  command::SettingsReport make_report(storage::View& view) const;
+  void send_report();
+  void send(const command::Settings& wanted, const Session* session, Done done);
+  void pass_to_options();
+  void update_loops(std::function<void()> done);
+
+  ClusterParts& loop_;
+  const bool joins_;
+  bool is_in_flight_ = false;
+  bool has_secrets_ = false;
+  // The shared version, the progress and whether the node was joining, when `values_` were read.
+  std::optional<std::tuple<uint64_t, uint32_t, bool>> read_at_;
+  command::Settings values_;  // without the users
+  SettingsLog log_;
+};
+
+}  // namespace kvorum::server
