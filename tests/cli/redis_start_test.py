@@ -238,10 +238,10 @@ class Options(Case):
             server.arguments = []
             self.assertEqual(server.restart().call("ACL", "USERS"), [b"added", b"default"])
             server.arguments = ["--aclfile", "users"]
-            for _ in range(2):
+            for was_saved in (False, True):
                 (server.dir / "users").write_text("user web on >new")
                 server.restart()
-                self.assertEqual(logins(), [False, True, False])
+                self.assertEqual(logins(), [False, True, not was_saved])
                 replies(server, [("ACL", "SETUSER", "added", "on", ">c"), ("ACL", "SAVE")])
 
     def test_a_rewrite_saves_the_users_for_a_restore_and_for_redis(self):
@@ -268,7 +268,12 @@ class Options(Case):
                 self.assertIn("ACL file", str(replies(server, [("AUTH", "a"), ("ACL", "LOAD")])[1]))
                 expected = [False] * 3 + [True] * 5
                 self.assertEqual(logins(), expected)
-                (server.dir / "data/configured-users").unlink()  # which no backup has
+                replies(server, [("AUTH", "a"), ("ACL", "SETUSER", "web", "off")])
+                replies(server, [("AUTH", "a"), ("RAFT", "BACKUP", "b")])
+                server.stop()
+                shutil.rmtree(server.dir / "data")
+                restore = ["restore", server.dir / "data-backups/b", "--data-dir", server.dir / "data"]
+                subprocess.run([harness.binary(), *restore], check=True, capture_output=True)
                 for server.kind in ("kvorum", "redis"):
                     server.restart()
                     self.assertEqual(logins(), expected, server.kind)

@@ -114,9 +114,11 @@ class Options(caches.Case):
         cluster.restart_dead()
         self.assert_rules(cluster, "allkeys-lfu", 256 * KIB)
         edited = cluster.follower()
-        harness.wait_until(lambda: "the cluster has other values" in edited.whole_log(), "it warns")
+        harness.wait_until(lambda: "differs from the cluster's" in edited.whole_log(), "it warns")
 
-        launched_with(edited, *started[:-1], "64kb")
+        for node in cluster.nodes:
+            self.assert_rules(cluster, "allkeys-lfu", 256 * KIB)
+            launched_with(node, *started[:-1], "64kb")
         self.assert_rules(cluster, "allkeys-lfu", 64 * KIB)
 
         launched_with(edited)
@@ -135,7 +137,7 @@ class Options(caches.Case):
         joiner = cluster.join(arguments=[*nodes.SMALL, *stray])
         for starts in (1, 2):
             harness.wait_until(
-                lambda: joiner.whole_log().count("the cluster has other values") == starts,
+                lambda: joiner.whole_log().count("maxmemory-policy differs") == starts,
                 "the new node warns",
                 pause=0.02,
             )

@@ -30,7 +30,7 @@ class Upgrade(caches.Case):
     def assert_held_back(self, server, starts=1):
         """It has every key and its whole history. Returns a client of database 0."""
         harness.wait_until(lambda: server.whole_log().count(WARNING) >= starts, "it warns")
-        self.assertIn("'CONFIG SET maxmemory-policy allkeys-lru'", server.whole_log())
+        self.assertIn("'CONFIG SET maxmemory-policy allkeys-lru maxmemory 16384'", server.whole_log())
         self.assertIn("'--cache.policy allkeys-lru'", server.whole_log())
         client = self.connect(server, 0)
         self.assertEqual(pools(client), {})
@@ -59,7 +59,8 @@ class Upgrade(caches.Case):
         write(client, names("later", 100))
         self.assertEqual(client.call("EXISTS", *names("later", 100)), 100)
         self.assertEqual(len(client.call("XRANGE", "__watch__:later:*", "-", "+")), 100)
-        client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.assertIn("the data exceed", refusal(client, *CONFIRM[:4]))
+        client.call(*CONFIRM)
         self.assert_evicts(client)
         client = self.connect(server.restart(), 0)
         write(client, names("restarted", 500), value=b"v")
@@ -88,7 +89,7 @@ class Upgrade(caches.Case):
         self.assertIn("All members must be upgraded first", server.whole_log())
         limits = ("CONFIG", "SET", "cache.databases", "0:allkeys-lru:16kb")
         self.assertIn("needs feature level", refusal(client, *limits))
-        client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.assertIn("needs feature level", refusal(client, *CONFIRM))
         raise_level(client)
         self.assert_held_back(server)
 
@@ -102,7 +103,8 @@ class Upgrade(caches.Case):
         for node in cluster.nodes:
             wait_level(self.connect(node), LEVEL)
             client = self.assert_held_back(node)
-        client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.assertIn("the data exceed", refusal(client, *CONFIRM[:4]))
+        client.call(*CONFIRM)
         self.assert_evicts(client)
         self.assert_identical(cluster)
 

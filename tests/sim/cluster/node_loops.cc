@@ -22,7 +22,15 @@ constexpr Time kStepDelayMax = kMillisecond / 5;
 // During the faults, the thread of a loop sometimes loses its processor.
 constexpr Time kLongStepDelayMax = 20 * kMillisecond;
 
-Config config_of_loops(World& world, const Node& node) {
+// Options that would evict the keys of other workloads. No other member agrees with them.
+void add_stray_options(World& world, const Node& node, Config& config) {
+  const uint64_t bytes = 100 + node.id().value();
+  if (world.one_in(2)) config.cache.max_bytes = bytes;
+  if (world.one_in(2)) config.cache.databases = {{0, {EvictionPolicy::kAllLru, bytes}}};
+}
+
+Config config_of_loops(Simulation& simulation, const Node& node) {
+  World& world = simulation.world();
   Config config;
   config.server.request_timeout_ms =
       static_cast<uint32_t>(node.options().stage.request_timeout / std::chrono::milliseconds(1));
@@ -30,6 +38,8 @@ Config config_of_loops(World& world, const Node& node) {
   config.storage.cache_bytes = uint64_t{1} << 30;
   // Then events are dropped, and blocked clients depend on the history or on the report of a gap.
   if (world.one_in(4)) config.watch.event_queue_size = 1;
+  if (simulation.cache_clients() != nullptr && simulation.configuration().voters.size() >= 3)
+    add_stray_options(world, node, config);
   return config;
 }
 
@@ -155,7 +165,7 @@ class NodeLoops::Links final : public server::PeerServices {
 // Like Node::make_loops. The values of the clients are too small for long reads.
 NodeLoops::NodeLoops(Simulation& simulation, Node& node, replica::NodeState& state,
                      replica::Snapshotter& snapshotter)
-    : settings_(config_of_loops(simulation.world(), node)),
+    : settings_(config_of_loops(simulation, node)),
       identity_{node.id(), std::string(32, 'c'), std::string(40, 'e'), node.clock().wall_ms(),
                 simulation.world().random()},
       links_(std::make_unique<Links>(simulation, node)),
