@@ -224,8 +224,8 @@ struct Config {
 
   struct Watch {
     bool enabled = true;
-    uint64_t event_queue_size = 100'000;    // events
-    uint64_t watcher_buffer_size = 10'000;  // events
+    uint64_t event_queue_size = 100'000;     // events
+    uint64_t watcher_buffer_size = 100'000;  // events
     bool enable_metrics = true;
     NotifyFlags notify_keyspace_events;
     uint64_t progress_interval_ms = 5000;

@@ -589,9 +589,9 @@ watch:
   # the events from the history.
   #event_queue_size: 100000
 
-  # Maximum number of unsent events for one watcher. Their size is also limited, to 1 MiB or half of
+  # Maximum number of unsent events for one watcher. Their size is also limited, by
   # server.output_buffer_pubsub. A slower watcher is served from the history.
-  #watcher_buffer_size: 10000
+  #watcher_buffer_size: 100000
 
   # Whether INFO includes watch statistics.
   #enable_metrics: true

@@ -333,11 +333,10 @@ void add_watch(Rows& rows) {
                   number(FIELD(watch.event_queue_size), 1, 100'000'000),
                   "Maximum number of events waiting for one client thread. A thread that falls "
                   "further behind reads the events from the history."});
-  rows.push_back(
-      {"watch.watcher_buffer_size", "watch.watcher_buffer_size", "", kAtStart,
-       number(FIELD(watch.watcher_buffer_size), 1, 100'000'000),
-       "Maximum number of unsent events for one watcher. Their size is also limited, to 1 MiB or "
-       "half of server.output_buffer_pubsub. A slower watcher is served from the history."});
+  rows.push_back({"watch.watcher_buffer_size", "watch.watcher_buffer_size", "", kAtStart,
+                  number(FIELD(watch.watcher_buffer_size), 1, 100'000'000),
+                  "Maximum number of unsent events for one watcher. Their size is also limited, by "
+                  "server.output_buffer_pubsub. A slower watcher is served from the history."});
   rows.push_back({"watch.enable_metrics", "watch.enable_metrics", "", kAtStart,
                   yes_no(FIELD(watch.enable_metrics)), "Whether INFO includes watch statistics."});
   rows.push_back(

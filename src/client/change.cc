@@ -87,7 +87,7 @@ Change change_of_event(const Event& event) {
                 {std::string(event.key), std::nullopt}};
   const auto* rule = std::ranges::find(kEventRules, name, &EventRule::name);
   if (rule == std::end(kEventRules)) return change;
-  // The event of a very long string has no value, nor has that of a secret key in the history.
+  // The event of a very long string has no value, and the history lacks most values.
   if (rule->details != Details::kNone && !event.value) {
     change.kind = kReplace;
     return change;
@@ -102,9 +102,10 @@ Change change_of_event(const Event& event) {
   return change;
 }
 
-bool sets_string(const Event& event) {
+bool lacks_value(const Event& event) {
   const auto* rule = std::ranges::find(kEventRules, event.name, &EventRule::name);
-  return rule != std::end(kEventRules) && rule->kind == kSet && rule->details == Details::kValue;
+  return !event.value && rule != std::end(kEventRules) && rule->kind != kReplace &&
+         rule->details != Details::kNone;
 }
 
 std::vector<Change> changes_of_entry(const Entry& entry, uint64_t revision, Monotonic asked) {

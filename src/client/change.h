@@ -38,8 +38,8 @@ struct Change {
 };
 
 Change change_of_event(const Event& event);
-// Also if the event lacks the value.
-bool sets_string(const Event& event);
+// Whether the event has come without the string or the element that it has changed.
+bool lacks_value(const Event& event);
 // The changes that create a key from its entry, which was requested at `asked`.
 std::vector<Change> changes_of_entry(const Entry& entry, uint64_t revision, Monotonic asked);
 // Until when an item certainly lives. Only the node can tell whether it has expired after that.

@@ -154,10 +154,10 @@ void Mirror::take_change(const Event& event) {
       value_bytes_max = std::max(value_bytes_max, source.value_bytes_max);
     }
   }
-  change.withheld = change.value.size() > value_bytes_max || (!event.value && sets_string(event));
+  change.withheld = change.value.size() > value_bytes_max || lacks_value(event);
   if (change.withheld) std::string().swap(change.value);
-  // The new content follows.
-  if (change.kind == kReplace) change.kind = sets_string(event) ? kSet : kRemove;
+  // The new content follows, unless the source loads nothing.
+  if (change.kind == kReplace) change.kind = lacks_value(event) ? kSet : kRemove;
   if (change.kind == kRemove && !change.item.second)
     change = {kRemove, change.revision, change.item};
   if (attempt_.content_id.empty()) attempt_.content_id = event.id;

@@ -12,7 +12,7 @@
 #include "command/parse.h"
 #include "command/plain_keys.h"
 #include "command/shared/cache_commands.h"
-#include "command/shared/stored_options.h"
+#include "command/shared/versions.h"
 #include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
 #include "state/collection/stored.h"
@@ -280,7 +280,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
 }
 
 void Executor::begin_part(storage::Transaction& transaction, Keyspace& keys, bool has_client) {
-  history_.set_secret_prefixes(read_secret_prefixes(transaction));
+  history_.set_versioned(read_versioned_keys(transaction));
   caches_.begin(transaction);
   keys.attach(caches_, uses_);
   keys.set_audit(audit_);
@@ -454,7 +454,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
     if (has_flag(spec, kFlagChangesShared)) {
       shared_changed_ = true;
       users_version_.reset();
-      history_.set_secret_prefixes(read_secret_prefixes(keys.view()));
+      history_.set_versioned(read_versioned_keys(keys.view()));
     }
   } else if (reads) {
     run_read(std::get<Read>(spec.handler), keys, args, reply);

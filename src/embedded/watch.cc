@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/change.h"
 #include "embedded/promise.h"
 #include "resp/request_writer.h"
 
@@ -82,6 +83,7 @@ void Watch::add_event(const client::Event& event) {
   for (std::string_view part : {event.name, event.id, event.key, event.value.value_or("")}) {
     parts.elements.push_back(text_value(part));
   }
+  if (client::lacks_value(event)) parts.elements.back() = {.type = resp::Value::Type::kNull};
   event_bytes_ += memory_of(parts);
   events_.push_back(std::move(parts));
   if (event_bytes_ >= kEventBytesMax) link_->set_paused(true);

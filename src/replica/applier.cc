@@ -248,9 +248,9 @@ Applier::Round Applier::begin_round(bool replays) {
   // Read this before anything is executed: a change proposed after a subscription was confirmed is
   // in a later entry.
   const uint64_t listeners = state_.interest.version();
-  // Events that the history lacks could not be read back for a new listener, so none is dropped.
-  const bool keeps_all = !replays && !records_all();
-  const bool wanted = state_.interest.any() || keeps_all;
+  // An event that is dropped too early makes all listeners read the round from the history, which
+  // may lack its values or its events. So events are dropped only when the round ends.
+  const bool wanted = state_.interest.any() || (!replays && !records_all());
   const auto notifies = [replays](const std::atomic<bool>& option) {
     return !replays && option.load(std::memory_order_relaxed);
   };
@@ -258,7 +258,7 @@ Applier::Round Applier::begin_round(bool replays) {
                                      .new_keys = notifies(state_.notifies_new_keys),
                                      .replaced_values = notifies(state_.notifies_replaced),
                                      .hash_fields = notifies(state_.notifies_fields)});
-  if (keeps_all) live.events.keep_all();
+  if (wanted && !replays) live.events.keep_all();
   live.after = state_.revision.load(std::memory_order_relaxed);
   outcomes_.clear();
   slow_.clear();
@@ -279,7 +279,7 @@ void Applier::end_round(Round round, raft::EntryId last) {
     clients_.events_skipped();
     live = LiveEvents();
   }
-  if (!state_.interest.any()) live.events.clear();
+  state_.interest.any() ? live.events.drop_unwanted() : live.events.clear();
   hand_out(std::move(live));
   raft_->post(RaftStage::Applied{last, std::move(executed_.proposers), executed_.history});
 }

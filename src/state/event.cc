@@ -1,6 +1,7 @@
 #include "state/event.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "base/check.h"
 
@@ -16,6 +17,27 @@ void EventBatch::add(EventId id, const EventKind& kind, std::string_view key,
   const EventKind* known = find_event_kind(kind.number);
   CHECK(known != nullptr, "an event of kind {}", kind.number);
   append(id, *known, key, value);
+}
+
+void EventBatch::drop_unwanted() {
+  if (!keeps_all_ || interest_ == nullptr) return;
+  size_t kept = 0;
+  size_t end = 0;
+  for (size_t i = 0; i < events_.size(); ++i) {
+    const HistoryEvent event = (*this)[i];
+    if (!event.is_notice() && !interest_->has(event.key)) continue;
+    Piece& piece = events_[kept++] = events_[i];
+    const size_t gap = piece.key_at - end;
+    if (gap > 0) std::memmove(&bytes_[end], &bytes_[piece.key_at], piece.end - piece.key_at);
+    piece.key_at -= gap;
+    piece.value_at -= gap;
+    end = piece.end -= gap;
+  }
+  events_.resize(kept);
+  bytes_.resize(end);
+  // A queue of batches is limited by their bytes().
+  if (bytes_.capacity() > 4 * end) bytes_.shrink_to_fit();
+  if (events_.capacity() > 4 * kept) events_.shrink_to_fit();
 }
 
 bool EventBatch::wants_long_value(std::string_view key) {

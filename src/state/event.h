@@ -256,9 +256,10 @@ class EventBatch {
   explicit EventBatch(const KeyInterest* interest = nullptr, WantedNotices notices = {})
       : interest_(interest), notices_(notices) {}
 
-  // For events that could not be read back from the history: those of other keys are collected
-  // too, in case somebody begins to listen meanwhile.
+  // The events of other keys are collected too, in case somebody begins to listen meanwhile.
   void keep_all() { keeps_all_ = true; }
+  // Removes those of them that nobody listens to now.
+  void drop_unwanted();
   bool has_listeners() const { return interest_ == nullptr || interest_->any(); }
   void add(EventId id, const EventKind& kind, std::string_view key,
            std::optional<std::string_view> value);

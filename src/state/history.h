@@ -33,6 +33,10 @@ inline void write_event_id(ByteWriter& writer, EventId id) {
 inline EventId read_event_id(ByteReader& reader) {
   return {reader.varint(), static_cast<uint32_t>(reader.varint())};
 }
+// No event lies between the result and `id`, which is not 0-0.
+inline EventId just_before(EventId id) {
+  return id.change > 0 ? EventId{id.revision, id.change - 1} : EventId{id.revision - 1, UINT32_MAX};
+}
 
 // `stamp` is that of the entry. `kind` is a number from event.h. The id of the last event is
 // <revision of the first + revisions>-<change>. The last event of a revision is followed by the

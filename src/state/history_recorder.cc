@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/damage.h"
-#include "state/database.h"
 #include "state/metered_transaction.h"
 
 namespace kvorum::command {
@@ -41,17 +40,14 @@ void HistoryRecorder::begin(storage::Transaction& transaction, UnixMillis stamp)
   previous_.clear();
   if (previous_.capacity() > kHistoryRowBytes) previous_.shrink_to_fit();
   previous_bytes_ = 0;
-  const bool has_previous = transaction.applied_state().configuration->level.has_previous_values();
-  previous_room_ = has_previous ? std::min(kPreviousRoomMax, state_.max_bytes / 2) : 0;
-}
-
-bool HistoryRecorder::is_secret(std::string_view key) const {
-  return std::ranges::any_of(
-      secret_, [key](const std::string& prefix) { return shown_key(key).starts_with(prefix); });
+  const FeatureLevel level = transaction.applied_state().configuration->level;
+  has_versioned_prefixes_ = level.has_versioned_prefixes();
+  previous_room_ =
+      level.has_previous_values() ? std::min(kPreviousRoomMax, state_.max_bytes / 2) : 0;
 }
 
 // Positions and the ids of entries stay. A snapshot stays too: it only follows deltas that were
-// recorded before the key became secret, and these cannot be read without it.
+// recorded while the key was versioned, and these cannot be read without it.
 void HistoryRecorder::withhold(const EventKind& kind, std::optional<std::string_view>& value) {
   using namespace events;
   const EventKind& first = first_of(kind);
@@ -62,8 +58,9 @@ void HistoryRecorder::withhold(const EventKind& kind, std::optional<std::string_
   if (first.notify == NotifyClass::kHash) return previous_.clear();
   const auto head = static_cast<uint8_t>(previous_.front());
   const auto said = static_cast<Previous::Kind>(head / 2);
-  if (said == Previous::Kind::kMissing || said == Previous::Kind::kSame) return;
-  previous_.assign(1, Previous::head(Previous::Kind::kUnrecorded, head % 2 == 1));
+  using enum Previous::Kind;
+  if (said == kMissing || said == kSame || said == kUnrecorded) return;
+  previous_.assign(1, Previous::head(kUnrecorded, head % 2 == 1));
 }
 
 void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view key,
@@ -73,7 +70,7 @@ void HistoryRecorder::record(EventId id, const EventKind& kind, std::string_view
     CHECK(transaction_->failed(), "event {} does not follow {}", id, row_.last());
     return;
   }
-  if (has_secrets() && is_secret(key)) withhold(kind, value);
+  if (!is_versioned(key)) withhold(kind, value);
   const size_t bytes = key.size() + (value ? value->size() : 0) + change.snapshot.size() +
                        change.delta.size() + previous_.size();
   event_bytes_ += bytes - previous_.size() - change.snapshot.size() + kRowOverheadBytes;

@@ -9,13 +9,13 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/event_id.h"
 #include "state/event.h"
 #include "state/history.h"
 #include "state/previous.h"
+#include "state/versioned_keys.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {
@@ -40,11 +40,14 @@ class HistoryRecorder {
     previous_room_ = std::min(previous_room_, previous_bytes);
     appended_max_ = bytes;
   }
-  // The keys whose content is never recorded, by their prefixes in any database.
-  void set_secret_prefixes(std::vector<std::string> prefixes) { secret_ = std::move(prefixes); }
-  bool has_secrets() const { return !secret_.empty(); }
-  // `key` may be qualified.
-  bool is_secret(std::string_view key) const;
+  void set_versioned(VersionedKeys keys) { versioned_ = std::move(keys); }
+  // Whether the key's values are recorded. `key` may be qualified.
+  bool is_versioned(std::string_view key) const { return versioned_.has(key); }
+  // Whether a change only names the key's change before it, and need not read what it replaces.
+  // Below feature level 12, that content uses previous_room() before it is dropped.
+  bool names_previous(std::string_view key) const {
+    return has_versioned_prefixes_ && !is_versioned(key);
+  }
   // Grows with each recorded event, by about its size without what it has replaced.
   uint64_t event_bytes() const { return event_bytes_; }
   // Whether events are recorded at the moment. add() checks this too.
@@ -107,7 +110,8 @@ class HistoryRecorder {
   storage::HistoryState state_;
   HistoryRowWriter row_;
   std::string previous_;
-  std::vector<std::string> secret_;
+  VersionedKeys versioned_;
+  bool has_versioned_prefixes_ = false;
   bool recording_ = false;
   // For the current entry or part.
   bool has_left_out_ = false;

@@ -1,7 +1,6 @@
 #include "state/history_values.h"
 
 #include <algorithm>
-#include <limits>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -14,11 +13,6 @@ namespace {
 
 // Besides the value that was rebuilt last.
 constexpr size_t kKnownValueBytesMax = 16 << 20;
-
-EventId preceding(EventId id) {
-  if (id.change > 0) return {id.revision, id.change - 1};
-  return {id.revision - 1, std::numeric_limits<uint32_t>::max()};
-}
 
 DeltaHead read_delta_head(ByteReader& reader) {
   return {read_event_id(reader), read_event_id(reader), reader.varint()};
@@ -81,7 +75,7 @@ struct HistoryValues::Source {
   // Visits the events of the row that holds `id`, up to this one.
   template <class Visit>
   void for_each_up_to(EventId id, const Visit& visit) {
-    view.for_each_history(preceding(id), [&](EventId first, std::string_view row) {
+    view.for_each_history(just_before(id), [&](EventId first, std::string_view row) {
       HistoryRowReader events(first, row);
       if (events.last() < id) return true;
       if (!reader.consistent()) return false;
@@ -194,7 +188,7 @@ std::optional<EventId> HistoryValues::load_snapshot(Version wanted, Source& sour
 bool HistoryValues::search_snapshot(Version wanted, Source& source) {
   if (!indexed_from_) {
     indexed_from_ = wanted.second;
-    indexed_through_ = preceding(wanted.second);
+    indexed_through_ = just_before(wanted.second);
   }
   if (*indexed_from_ > wanted.second) {
     source.view.for_each_history_back(*indexed_from_, [&](EventId first, std::string_view row) {

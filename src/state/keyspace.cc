@@ -206,7 +206,10 @@ void Keyspace::put(std::string_view key, const Old& old, std::string_view value,
     weigh(recorded(key).size() + value.size());
     emit(id, put.event, key, is_string ? std::optional(value) : std::nullopt);
   }
-  if (put.announce_deadline) emit(last, events::kExpire, key);
+  if (put.announce_deadline) {
+    name_previous(key, Previous::Kind::kSame, {put.type, id, header.created, 0});
+    emit(last, events::kExpire, key);
+  }
   // Where Redis removes the target first, it tells of the replacement last.
   if (old && !put.announce_new) announce_replaced(key, *old, put);
 }
@@ -303,9 +306,11 @@ void Keyspace::leave_value(std::string_view stored_name, const KeyHeader& header
 void Keyspace::set_deadline(std::string_view key, const KeyHeader& old, UnixMillis deadline,
                             EventKind event) {
   CHECK(transaction_ != nullptr);
-  note_previous({Previous::Kind::kSame, old.deadline != 0});
-  // Expiry records nothing, so the first deadline stands for the removal.
-  if (old.deadline == 0) note_replaced(key, old);
+  if (!name_previous(key, Previous::Kind::kSame, old)) {
+    note_previous({Previous::Kind::kSame, old.deadline != 0});
+    // Expiry records nothing, so the first deadline stands for the removal.
+    if (old.deadline == 0) note_replaced(key, old);
+  }
   KeyHeader header = old;
   header.modified = next_id();
   header.deadline = deadline;
@@ -397,7 +402,7 @@ bool Keyspace::tell_cleared(uint32_t database) {
   note_removal_of_all(database, {database}, std::nullopt);
   change_many({database}, keys, [this, database] {
     keys_.for_each(database, {}, [&](std::string_view key, const Record& record) {
-      if (!is_cache(database)) note_flushed(record);
+      if (!is_cache(database)) note_flushed(joined_qualified(database, key), record);
       emit(next_id(), events::kFlushed, joined_qualified(database, key));
       return wants_events();
     });

@@ -166,6 +166,8 @@ class Keyspace {
                std::optional<std::string_view> detail);
   // What the next change replaces.
   void note_previous(const Previous& previous) { history_->note_previous(previous); }
+  // False if the history would drop the replaced content of this key anyway.
+  bool wants_previous(std::string_view key) const { return !history_->names_previous(key); }
   void set_deadline(std::string_view key, const storage::KeyHeader& old, UnixMillis deadline,
                     EventKind event);
   // The key must exist. With kMoved, the value is put under another name afterwards. kHidden is
@@ -287,7 +289,9 @@ class Keyspace {
   // In previous.cc. Call them before the value is changed.
   void note_replaced(std::string_view key, const Old& old, UnixMillis new_deadline = 0,
                      std::string_view new_string = {});
-  void note_flushed(const storage::Record& stored);
+  // False, and nothing is noted, unless HistoryRecorder::names_previous().
+  bool name_previous(std::string_view key, Previous::Kind kind, const storage::KeyHeader& old);
+  void note_flushed(std::string_view key, const storage::Record& stored);
   void note_content(const storage::Record& stored);
 
   // In keyspace_strings.cc.

@@ -178,7 +178,7 @@ void Keyspace::patch_long_string(std::string_view key, const StringValue& old,
   head.note = patches.note;
   const bool carried = events_carry(head.size);
   const bool has_delta =
-      carried && history_->recording() && !history_->is_secret(key) && !is_cached(key);
+      carried && history_->recording() && history_->is_versioned(key) && !is_cached(key);
   delta_.clear();
   if (has_delta) {
     begin_delta(delta_, {head.body, head.last_delta, head.size});

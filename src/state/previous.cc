@@ -20,10 +20,20 @@ constexpr uint64_t kPreviousFieldsMax = 1 << 16;
 
 }  // namespace
 
-Previous Previous::of(const HistoryEvent& event, std::string& buffer) {
+Previous Previous::stored_in(const HistoryEvent& event) {
   if (event.previous.empty()) return {};
   const auto head = static_cast<uint8_t>(event.previous.front());
-  const Previous stored{static_cast<Kind>(head / 2), head % 2 == 1, event.previous.substr(1)};
+  return {static_cast<Kind>(head / 2), head % 2 == 1, event.previous.substr(1)};
+}
+
+std::optional<EventId> Previous::change() const {
+  if ((kind != Kind::kUnrecorded && kind != Kind::kSame) || content.empty()) return std::nullopt;
+  ByteReader reader(content);
+  return read_event_id(reader);
+}
+
+Previous Previous::of(const HistoryEvent& event, std::string& buffer) {
+  const Previous stored = stored_in(event);
   if (stored.kind != Kind::kPrefix) return stored.kind <= Kind::kSame ? stored : Previous{};
   if (!event.value) return {};
   std::string_view value = *event.value;
@@ -34,12 +44,23 @@ Previous Previous::of(const HistoryEvent& event, std::string& buffer) {
   return {Kind::kString, stored.had_deadline, value.substr(0, ByteReader(stored.content).varint())};
 }
 
+bool Keyspace::name_previous(std::string_view key, Previous::Kind kind,
+                             const storage::KeyHeader& old) {
+  if (!history_->names_previous(key)) return false;
+  std::string id;
+  ByteWriter writer(id);
+  write_event_id(writer, old.modified);
+  note_previous({kind, old.deadline != 0, id});
+  return true;
+}
+
 // The history has no deadlines, so a value that loses its deadline could not be restored anyway.
 void Keyspace::note_replaced(std::string_view key, const Old& old, UnixMillis new_deadline,
                              std::string_view new_string) {
   using enum Previous::Kind;
   if (history_->previous_room() == 0 || is_cached(key)) return;
   if (!old) return note_previous({kMissing});
+  if (name_previous(key, kUnrecorded, *old)) return;
   if (old->deadline != 0 && old->deadline != new_deadline)
     return note_previous({kUnrecorded, true});
   const std::optional<storage::Record> record = view_.get(keys_.stored_name(key));
@@ -52,7 +73,9 @@ void Keyspace::note_replaced(std::string_view key, const Old& old, UnixMillis ne
 }
 
 // Reading the chunks of a string ends the validity of its record.
-void Keyspace::note_flushed(const storage::Record& stored) {
+void Keyspace::note_flushed(std::string_view key, const storage::Record& stored) {
+  if (name_previous(key, Previous::Kind::kUnrecorded, stored.header))
+    return keep_for_history(stored);
   if (stored.header.type != storage::kChunkedString) return note_content(stored);
   const std::string head(stored.value);
   const storage::Record copy{stored.header, head};

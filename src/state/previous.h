@@ -2,9 +2,13 @@
 // change, so that the change can be undone after older ones are gone.
 //
 //   previous = head:u8 content      head = kind * 2, plus 1 if the key or field had a deadline
+//
+// Since level 12, the content of kUnrecorded and kSame is the id of the key's change before this
+// one, if the key is not versioned.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,9 +29,12 @@ struct Previous {
 
   // Never kPrefix. The result may refer to `buffer`, and to what `event` refers to.
   static Previous of(const HistoryEvent& event, std::string& buffer);
+  static Previous stored_in(const HistoryEvent& event);
   static char head(Kind kind, bool had_deadline) {
     return static_cast<char>(2 * static_cast<int>(kind) + (had_deadline ? 1 : 0));
   }
+  // The id of the key's change before this one, if it was recorded.
+  std::optional<EventId> change() const;
 
   Kind kind = Kind::kUnrecorded;
   bool had_deadline = false;

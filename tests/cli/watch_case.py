@@ -15,7 +15,7 @@ class WatchCase(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContext(harness.running("kvorum"))
+        cls.server = cls.enterClassContext(harness.running("kvorum", *harness.VERSIONS))
 
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -31,6 +31,8 @@ START_SECONDS = 60  # like every timeout in the tests, only a guard against hang
 REPLY_SECONDS = 30.0
 FULL_SIZE = os.environ.get("KVORUM_FULL_SIZE") == "1"
 PR_SET_PDEATHSIG = 1
+# For a node whose history keeps the values of all keys.
+VERSIONS = ["--watch.history.versioned-prefixes", "*"]
 
 
 def fail_with_thread(failure):

@@ -155,6 +155,8 @@ def streams(checks, server):
     """Reads the history of changes as a stream. Redis gets a real stream with the same content."""
     client = connect(server, decode_responses=True)
     name = "__watch__:py:s"
+    if server.kind != "redis":
+        client.config_set("watch.history.versioned_prefixes", "py:s")
     changes = [("set", "1"), ("append", "12"), ("del", None)]
     fields = []
     for event, value in changes:

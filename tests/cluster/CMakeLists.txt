@@ -168,6 +168,7 @@ kvorum_process_test(cluster.recovery SCRIPT recovery_test.py SECONDS 20 LABELS c
 kvorum_process_test(cluster.redo SCRIPT redo_test.py SECONDS 20 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.rivals SCRIPT rivals_test.py SECONDS 35 LABELS cluster long)
 kvorum_process_test(cluster.secrets SCRIPT secrets_test.py LABELS cluster IN_CI_WITH address)
+kvorum_process_test(cluster.versions SCRIPT versions_test.py LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.sites SCRIPT sites_test.py SECONDS 45 LOAD 3 LABELS cluster long)
 kvorum_process_test(cluster.space SCRIPT space_test.py SECONDS 80 TIMEOUT 10800 LOAD 2
   LABELS cluster long)

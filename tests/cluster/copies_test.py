@@ -41,11 +41,11 @@ BLOCKING = [
     "BLPOP l1 l2 0", "BRPOP l2 l1 0", "BLMOVE l1 l2 LEFT LEFT 0", "BRPOPLPUSH l2 l2 0",
     "BLMPOP 0 2 l1 l2 RIGHT COUNT 3",
 ]  # fmt: skip
-# The events that replace a whole collection and do not contain it.
+# The events that replace or empty a whole collection and do not contain it.
 REPLACING = {
     "rename_to", "copy_to", "restore", "move_to", "swapdb", "sunionstore", "sinterstore",
     "sdiffstore", "sortstore", "zunionstore", "zinterstore", "zdiffstore", "zrangestore",
-    "geosearchstore",
+    "geosearchstore", "zpopmin", "zpopmax", "zremrangebyrank", "zremrangebyscore", "zremrangebylex",
 }  # fmt: skip
 
 
@@ -153,7 +153,7 @@ class Copies(unittest.TestCase):
         print(f"KVORUM_SEED={SEED}", flush=True)
         self.chance = random.Random(SEED)
 
-    def keep(self, writer, ports):
+    def keep(self, writer, ports, is_versioned=True):
         """Runs random commands at one server. The copies move between the nodes at `ports`."""
         with contextlib.ExitStack() as stack:
             load = stack.enter_context(contextlib.closing(Load(writer, self.chance)))
@@ -170,7 +170,8 @@ class Copies(unittest.TestCase):
                     self.check(keeper, load.clients[keeper.database])
                     if self.chance.random() < 0.1:
                         keeper.move_to(self.chance.choice(ports))
-            self.count_reads(keepers, load.clients)
+            if is_versioned:
+                self.count_reads(keepers, load.clients)
 
     def check(self, keeper, client):
         """What is due no longer exists for reads, but the copy has it until its event."""
@@ -208,11 +209,15 @@ class Copies(unittest.TestCase):
         self.assertLess(again, events / 20)
 
     def test_equal_the_values_of_a_node(self):
-        with harness.running("kvorum") as server:
+        with harness.running("kvorum", *harness.VERSIONS) as server:
             self.keep(server, [server.port])
 
+    def test_equal_the_values_of_a_node_whose_history_lacks_them(self):
+        with harness.running("kvorum") as server:
+            self.keep(server, [server.port], is_versioned=False)
+
     def test_equal_the_values_of_a_cluster_at_its_followers(self):
-        with Cluster(3, proxied=False) as cluster:
+        with Cluster(3, harness.VERSIONS, proxied=False) as cluster:
             leader = cluster.wait_leader()
             self.keep(leader, [node.port for node in cluster.nodes if node is not leader])
 

@@ -183,7 +183,7 @@ class Deleting(unittest.TestCase):
             self.assertLess(int(used[1]), 64 << 20)
 
     def test_the_history_gives_way_if_it_is_what_fills_the_disk(self):
-        with small_cluster(1, "--watch.history.max-bytes", "1GiB") as cluster:
+        with small_cluster(1, *harness.VERSIONS, "--watch.history.max-bytes", "1GiB") as cluster:
             node = cluster.nodes[0]
 
             def shortened():

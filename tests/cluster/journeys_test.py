@@ -12,7 +12,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.checkers.events import parse_id
-from tests.cluster.nodes import Cluster
+from tests.cluster.nodes import SMALL, Cluster
 
 
 class Watch:
@@ -37,7 +37,7 @@ class Watch:
 
 class Journeys(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster(3)
+        self.cluster = Cluster(3, [*SMALL, *harness.VERSIONS])
         self.addCleanup(self.cluster.close)
         self.cluster.wait_voters(3)
         self.leader = self.cluster.wait_leader()

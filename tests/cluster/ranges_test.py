@@ -191,7 +191,7 @@ class ThreeNodes(unittest.TestCase):
         self.assertEqual([(event, name) for event, _, name in seen], wanted)
 
     def test_a_rollback_through_a_follower_outlasts_the_leader(self):
-        with Cluster(3, arguments=[]) as cluster:
+        with Cluster(3, arguments=harness.VERSIONS) as cluster:
             leader = cluster.wait_leader()
             follower = next(node for node in cluster.nodes if node is not leader)
             with follower.client() as client:

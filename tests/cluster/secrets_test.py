@@ -12,6 +12,10 @@ OPTION = "watch.history.secret_prefixes"
 SECRET = b"hunter2-hunter2"
 
 
+def running(prefix):
+    return harness.running("kvorum", *harness.VERSIONS, "--watch.history.secret-prefixes", prefix)
+
+
 def history(client, pattern="*"):
     return client.call("XRANGE", f"__watch__:{pattern}", "-", "+", "WITHPREVIOUS")
 
@@ -41,7 +45,7 @@ def write_secrets(client, prefix):
 
 class Secrets(unittest.TestCase):
     def test_events_are_recorded_without_values_which_live_watchers_get(self):
-        with harness.running("kvorum", "--watch.history.secret-prefixes", "s/*") as server:
+        with running("s/*") as server:
             client, watcher = server.client(), server.client()
             client.call("SET", "s/first", SECRET)
             watcher.call("SUBSCRIBE", "__watch__:s/string")
@@ -59,7 +63,7 @@ class Secrets(unittest.TestCase):
             self.assertNotIn(SECRET.decode(), str(history(client)))
 
     def test_a_burst_keeps_its_values_and_a_transaction_cannot_set_the_list(self):
-        with harness.running("kvorum") as server:
+        with harness.running("kvorum", *harness.VERSIONS) as server:
             client, watcher = server.client(), server.client()
             replies = client.pipeline([("MULTI",), ("CONFIG", "SET", OPTION, "s/"), ("EXEC",)])
             self.assertIn("outside of a transaction", str(replies[-1][0]))
@@ -70,7 +74,7 @@ class Secrets(unittest.TestCase):
             self.assertTrue(all(watcher.message()[3].endswith(value) for _ in range(20_000)))
 
     def test_a_list_that_would_protect_nothing_is_refused(self):
-        with harness.running("kvorum", "--watch.history.secret-prefixes", "s/") as server:
+        with running("s/") as server:
             client = server.client()
             for wrong in ('["a/", "b/"]', "[a/]", '"a/"', "a/ 'b/'", "user:*:token"):
                 with self.assertRaisesRegex(harness.ReplyError, "separated by spaces"):
@@ -78,7 +82,7 @@ class Secrets(unittest.TestCase):
             self.assertEqual(client.call("CONFIG", "GET", OPTION)[1], b"s/")
 
     def test_a_slow_watcher_stays_within_the_soft_output_limit(self):
-        with harness.running("kvorum", "--watch.history.secret-prefixes", "s/") as server:
+        with running("s/") as server:
             client, live, resuming = (server.client() for _ in range(3))
             live.call("SUBSCRIBE", "__watch__:k")
             client.pipeline([("SET", "k", bytes(100_000))] * 300)
@@ -90,7 +94,7 @@ class Secrets(unittest.TestCase):
             self.assertLess(unsent[1], 9 << 20)
 
     def test_changes_from_before_the_prefix_stay_readable(self):
-        with harness.running("kvorum") as server:
+        with harness.running("kvorum", *harness.VERSIONS) as server:
             client = server.client()
             client.pipeline([("SETRANGE", "s/long", 5000, "a"), ("SETRANGE", "s/long", 0, "b")])
             client.call("CONFIG", "SET", OPTION, "s/")
@@ -100,7 +104,7 @@ class Secrets(unittest.TestCase):
             self.assertNotIn(SECRET.decode(), str(recorded))
 
     def test_a_rollback_refuses_instead_of_guessing(self):
-        with harness.running("kvorum", "--watch.history.secret-prefixes", "s/") as server:
+        with running("s/") as server:
             client = server.client()
             client.pipeline([("HSET", "s/hash", "a", 1), ("SADD", "s/set", "a"), ("SET", "s/k", 1)])
             client.pipeline([("HSET", "s/hash", "b", 2), ("SADD", "s/set", "b"), ("SET", "s/k", 2)])
@@ -111,10 +115,11 @@ class Secrets(unittest.TestCase):
             self.assertEqual(client.call("HLEN", "s/hash"), 2)
 
     def test_the_list_is_the_clusters_and_a_start_only_adds_to_it(self):
-        with Cluster(3, proxied=False) as cluster:
+        with Cluster(3, harness.VERSIONS, proxied=False) as cluster:
 
             def lists():
-                return {node.call("CONFIG", "GET", OPTION)[1] for node in cluster.nodes}
+                texts = [node.call("CONFIG", "GET", OPTION)[1] for node in cluster.nodes]
+                return {b" ".join(sorted(text.split())) for text in texts}
 
             self.assertEqual(cluster.follower().call("CONFIG", "SET", OPTION, "a/"), "OK")
             write_secrets(cluster.wait_leader().client(), "a/")
@@ -129,6 +134,7 @@ class Secrets(unittest.TestCase):
             cluster.wait_leader().call("RAFT", "CHECK")  # fails if the members differ
             node.call("CONFIG", "SET", OPTION, "")
             node.call("SET", "b/", SECRET)
+            node.call("DEL", "b/")
             self.assertIn(SECRET.decode(), str(history(node.client())))
 
 

@@ -44,7 +44,7 @@ def capped_cluster(machines, before_start=lambda node: None):
         cluster = stack.enter_context(Cluster(0, proxied=False))
         for name, disk in enumerate(disks):
             join = cluster.nodes[0] if cluster.nodes else None
-            node = CappedNode(name, disk, join, [], False, False, False)
+            node = CappedNode(name, disk, join, harness.VERSIONS, False, False, False)
             node.memory_mib = machines[name][1]
             cluster.nodes.append(node)
             # The tests read the node's output, so a full disk must not cut it.

@@ -14,9 +14,10 @@ from tests.cluster.checkers import events
 from tests.cluster.checkers.linearizability import NOT_INTEGER, UNKNOWN
 from tests.cluster.workload import VERSIONED_KEYS
 
-# Options for nodes whose watchers must not miss anything: a long history, and queues that are often
-# full.
+# Options for nodes whose watchers must not miss anything: a long history with all values, and
+# queues that are often full.
 ARGUMENTS = [
+    *harness.VERSIONS,
     "--watch.history.max-bytes",
     "1GiB",
     "--watch.progress-interval-ms",

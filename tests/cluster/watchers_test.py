@@ -47,7 +47,7 @@ class WatchersTest(unittest.TestCase):
                 self.assertGreater(watchers.counts()["told event"], 1000)
 
     def test_they_are_told_what_was_compacted(self):
-        with Cluster(1, [*SMALL, *SHORT_HISTORY]) as cluster:
+        with Cluster(1, [*SMALL, *SHORT_HISTORY, *harness.VERSIONS]) as cluster:
             cluster.arguments += SMALL_QUEUES
             for _ in range(2):
                 cluster.join()

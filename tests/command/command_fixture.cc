@@ -15,6 +15,8 @@
 #include "resp/reply_parser.h"
 #include "script/commands.h"
 #include "state/collection/due_work.h"
+#include "state/collection/packed.h"
+#include "state/collection/stored.h"
 #include "state/database.h"
 #include "state/history_values.h"
 #include "tests/base/sanitized.h"
@@ -72,6 +74,18 @@ void set_feature_level(storage::Store& store, FeatureLevel level) {
   storage::Transaction& transaction = writer->begin();
   apply_configuration(transaction, configuration);
   CHECK(transaction.commit());
+}
+
+void version_all_keys(storage::Store& store) {
+  std::string stored = "\1";  // the number of changes
+  append_packed(stored, "");
+  auto writer = store.new_writer();
+  // A test may have planned a failure of the store.
+  for (bool is_stored = false; !is_stored;) {
+    storage::Transaction& transaction = writer->begin();
+    transaction.put_element(std::string(kAfterBodies) + "Cv", stored);
+    is_stored = transaction.commit();
+  }
 }
 
 CommandRunner::CommandRunner(storage::Store& store)
@@ -138,6 +152,7 @@ std::string CommandRunner::expire_due(uint64_t most) {
 }
 
 void CommandRunner::keep_history(uint64_t max_bytes, uint64_t max_age_ms) {
+  if (applied().configuration->level.has_versioned_prefixes()) version_all_keys(store_);
   BatchBuilder batch(limits.value_bytes_max);
   batch.add_history_policy(max_bytes, max_age_ms);
   apply(batch.take());

@@ -36,6 +36,8 @@ Words in_database(uint32_t database, const Words& args);
 std::string worded(const HistoryEvent& event);
 
 void set_feature_level(storage::Store& store, FeatureLevel level);
+// Sets watch.history.versioned_prefixes to all keys, without a log entry.
+void version_all_keys(storage::Store& store);
 
 class CommandRunner {
  public:
@@ -52,6 +54,7 @@ class CommandRunner {
   // Runs a transaction. By default it watches no keys.
   std::string exec(const std::vector<Words>& commands, const std::vector<Watched>& watches = {});
   std::string expire_due(uint64_t most);
+  // With the values of all keys.
   void keep_history(uint64_t max_bytes, uint64_t max_age_ms = 0);
   // Executes a batch as one entry, commits it and returns the replies.
   std::vector<std::string> apply(std::string batch);

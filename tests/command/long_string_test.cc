@@ -10,6 +10,7 @@
 #include "command/executable.h"
 #include "command_fixture.h"
 #include "memory_store.h"
+#include "state/collection/stored.h"
 #include "state/history_values.h"
 
 namespace kvorum::command::testing {
@@ -57,8 +58,11 @@ class LongStrings : public CommandTest {
   size_t element_rows() {
     const auto reader = store_.get().new_reader();
     size_t rows = 0;
-    reader->begin().for_each_element(
-        "\1", [&rows](std::string_view, std::string_view) { return ++rows > 0; });
+    reader->begin().for_each_element("\1", [&rows](std::string_view row, std::string_view) {
+      const bool is_setting = row.starts_with(std::string(kAfterBodies) + "C");
+      rows += is_setting ? 0 : 1;
+      return true;
+    });
     reader->end();
     return rows;
   }

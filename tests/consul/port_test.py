@@ -86,6 +86,16 @@ class OneNode(unittest.TestCase):
         self.call("FLUSHALL")
         harness.wait_until(lambda: self.agent.get(WEB).body == b"[]", "it has loaded again")
 
+    def test_the_copy_is_exact_although_it_reads_a_history_without_values(self):
+        self.start("--watch.watcher-buffer-size", "1")
+        self.assertEqual(ports_in(self.agent.get(WEB)), [])
+        writes = [("HSET", "services/web", "a", f"10.0.0.1:{port}") for port in range(1, 50)]
+        writes += [("SET", "services/web/b", f"10.0.0.2:{port}") for port in (50, 51)]
+        self.enterContext(self.agent.server.client()).pipeline(writes)
+        reply = self.agent.get(WEB)
+        self.assertEqual(ports_in(reply), [49, 51])
+        self.assertEqual(reply.json[1]["CreateIndex"] + 1, reply.json[1]["ModifyIndex"])
+
     def test_a_heartbeat_counts_even_if_a_full_disk_refuses_its_output(self):
         self.start()
         check = {"CheckID": "c", "TTL": "1h", "Status": "passing"}

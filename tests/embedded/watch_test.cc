@@ -68,8 +68,19 @@ TEST(Watching, ReplaysAfterAnIdFromBeforeARestart) {
   EXPECT_EQ(next_event(node.watch("*", {.after = id}).value()).value, "missed");
 }
 
-TEST(Watching, ContinuesExactlyWhereAScanEnded) {
+TEST(Watching, TellsAMissingValueFromAnEmptyOne) {
   const TestNode node;
+  node.put("k", "old").value();
+  node.put("k", "").value();
+  const Watch watch = node.watch("k", {.after = "0-0"}).value();
+  EXPECT_TRUE(next_event(watch).lacks_value);
+  const Event current = next_event(watch);
+  EXPECT_EQ(current.kind, "set");
+  EXPECT_FALSE(current.lacks_value);
+}
+
+TEST(Watching, ContinuesExactlyWhereAScanEnded) {
+  const TestNode node(Options{{"watch.history.versioned_prefixes", "k"}});
   node.put("k", "0").value();
   for (int round = 0; round < 30; ++round) {
     for (int i = 0; i < 20; ++i) (void)node.execute({"INCR", "k"});
@@ -120,7 +131,8 @@ TEST(Watching, ASlowConsumerMissesNothing) {
 }
 
 TEST(Watching, ReportsDeletedChangesInsteadOfSkippingThem) {
-  const TestNode node(Options{{"watch.history.max_bytes", "2MiB"}});
+  const TestNode node(
+      Options{{"watch.history.max_bytes", "2MiB"}, {"watch.history.versioned_prefixes", "w/"}});
   const Watch watch = node.watch("w/*").value();
   write_numbered(node, 250, 64 << 10);
   EXPECT_EQ(code_of(node.watch("w/*", {.after = "1-0"})), Code::kCompacted);

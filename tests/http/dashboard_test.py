@@ -21,12 +21,13 @@ ARGUMENTS = ["--raft.election-timeout-ms", "1500"]
 class Requests:
     """The browser test prints `@<method> <numbers>` and reads the result as a line of JSON."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, flags):
         self.cluster = cluster
+        self.flags = flags
 
     def join(self):
         http = harness.free_port()
-        node = self.cluster.join(arguments=[*ARGUMENTS, "--http.port", str(http)])
+        node = self.cluster.join(arguments=[*ARGUMENTS, *self.flags, "--http.port", str(http)])
         size = len(self.cluster.nodes)
         self.cluster.wait_members(size, learners=1 - size % 2)
         return {"index": size - 1, "id": str(node.id), "port": node.port, "http": http}
@@ -44,7 +45,7 @@ class Requests:
         return len(list(self.cluster.nodes[index].folder.glob("**/backup-*Z")))
 
 
-def main(script="dashboard_test.js"):
+def main(script="dashboard_test.js", *flags):
     arguments = argparse.ArgumentParser(description=__doc__)
     arguments.add_argument("--screenshots", default="", help="a folder to save screenshots in")
     options = arguments.parse_args()
@@ -54,7 +55,7 @@ def main(script="dashboard_test.js"):
     if not os.path.isdir(os.path.join(modules, "playwright-core")):
         harness.missing("playwright-core")
     with Cluster(size=0, proxied=False) as cluster:
-        requests = Requests(cluster)
+        requests = Requests(cluster, flags)
         test = subprocess.Popen(
             ["node", HERE / script, shutil.which("chromium"), options.screenshots],
             text=True,

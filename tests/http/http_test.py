@@ -209,7 +209,7 @@ class Routes(WithNode):
         with self.web.open("/api/events?pattern=slow*") as stream:
             keys = [f"slow{number}" for number in range(60)]
             for key in keys:
-                self.redis.call("SET", key, bytes(64_000))
+                self.redis.call("SET", key, b"x" * 400_000)
             self.wait_metric("watchers_behind", 1)
             self.assertEqual([next(changes(stream))["key"] for _ in keys], keys)
 

@@ -73,7 +73,7 @@ class Check(NodeCase):
             (self.data, "store/WiredTiger.turtle", b"file:WiredTiger.wt"),
             (backup, "manifest", b"revision"),
             (backup, "store/WiredTiger.backup", b"keys.wt"),
-            (backup / "store", "history.wt", b"checkpointed"),
+            (backup / "store", "history.wt", b"greeting"),
         ]:
             with self.subTest(name=name, text=text):
                 path = folder / name

@@ -433,9 +433,18 @@ void history_age(Running& node) {
   EXPECT_TRUE(eventually([&] { return node.client.text("XLEN", "__watch__:k") == "0"; }));
 }
 
+void versioned_prefixes(Running& node) {
+  node.set("watch.history.versioned_prefixes", "k");
+  node.client.run("SET", "k", "kept");
+  node.client.run("DEL", "k");
+  EXPECT_THAT(node.client.text("XRANGE", "__watch__:k", "-", "+"), HasSubstr("kept"));
+}
+
 void secret_prefixes(Running& node) {
+  node.set("watch.history.versioned_prefixes", "*");
   node.set("watch.history.secret_prefixes", "k");
   node.client.run("SET", "k", "hidden");
+  node.client.run("DEL", "k");
   const std::string events = node.client.text("XRANGE", "__watch__:k", "-", "+");
   EXPECT_THAT(events, AllOf(HasSubstr("set"), Not(HasSubstr("hidden"))));
 }
@@ -540,6 +549,7 @@ const std::map<std::string, Show>& effects() {
       {"watch.stalled_reader_timeout_s", stalled_reader},
       {"watch.history.max_bytes", history_bytes},
       {"watch.history.max_age", history_age},
+      {"watch.history.versioned_prefixes", versioned_prefixes},
       {"watch.history.secret_prefixes", secret_prefixes},
       {"tracking-table-max-keys", tracked_keys},
       {"loglevel", log_level},

@@ -110,7 +110,7 @@ class Watch(InACopy):
         return lines
 
     def test_it_prints_changes_with_the_escapes_of_python_and_resumes(self):
-        with harness.running("kvorum") as server, server.client() as client:
+        with harness.running("kvorum", *harness.VERSIONS) as server, server.client() as client:
             changes = []
             for value in self.VALUES:
                 client.call("SET", "-é", value)

@@ -283,13 +283,12 @@ TEST_F(FilteringApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenMeanwhil
               ElementsAre("skipped", "done 2/2", "executed 2/3: 2", "1 events", "done 2/3"));
 }
 
-TEST_F(FilteringApplierTest, SaysThatEventsWereSkippedToWhoBeganToListenWhileSomeWereDropped) {
+// The history may lack the values, which the first listener would then lose.
+TEST_F(FilteringApplierTest, SkipsNothingForAFurtherListener) {
   state_.interest.add_key("a");
   clock_.begins_at_look = 2;
   set("b");
-  EXPECT_THAT(listener_.heard, ElementsAre("skipped", "done 2/2"));
-  set("b");
-  EXPECT_EQ(listener_.heard.size(), 5U);
+  EXPECT_THAT(listener_.heard, ElementsAre("executed 2/2: 1", "1 events", "done 2/2"));
 }
 
 TEST_F(FilteringApplierTest, SkipsNothingWhenWhatItToldIsAllThereWas) {

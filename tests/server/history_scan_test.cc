@@ -469,5 +469,39 @@ TEST(HistoryScanOfLongStrings, RebuildsValuesInSlicesInBothDirections) {
   reader->end();
 }
 
+TEST(HistoryScanWithoutVersions, FindsCurrentValuesInSlicesUntilTheyAreDue) {
+  command::testing::MemoryStore store;
+  command::testing::CommandRunner run(store);
+  command::BatchBuilder policy;
+  policy.add_history_policy(1 << 20, 0);
+  run.apply(policy.take());
+  for (const char* line : {"SET k old", "SET k new PX 5000", "SET gone 1", "DEL gone"}) run(line);
+  for (int i = 0; i < 20; ++i) run(fmt::format("PEXPIRE k {}", 1000 + i));
+  const auto reader = store.new_reader();
+  storage::View& view = reader->begin();
+  const auto values_at = [&](HistoryScan scan, UnixMillis now) {
+    std::vector<std::string> values;
+    const auto take = [&values](const command::HistoryEvent& event) {
+      if (event.value) values.push_back(command::testing::worded(event));
+      return true;
+    };
+    scan.set_present({.now = now});
+    Stop stop = Stop::kBudget;
+    for (int slices = 0; stop == Stop::kBudget && slices < 200; ++slices) {
+      size_t budget = 1;
+      stop = scan.advance(view, *reader, budget, take);
+    }
+    EXPECT_EQ(stop, Stop::kEnd);
+    return values;
+  };
+  const EventId last = view.applied_state().history.last;
+  for (const HistoryScan& scan : {HistoryScan::forward(kBeginning, last, std::nullopt),
+                                  HistoryScan::backward(kBeginning, last, std::nullopt)}) {
+    EXPECT_THAT(values_at(scan, run.now + 1018), ElementsAre("set 2-0 k=new"));
+    EXPECT_THAT(values_at(scan, run.now + 1019), IsEmpty());
+  }
+  reader->end();
+}
+
 }  // namespace
 }  // namespace kvorum::server

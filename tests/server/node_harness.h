@@ -28,6 +28,11 @@ inline constexpr std::chrono::seconds kPatience{60};
 // One loop and three. Three run all code that one does, which is enough for a sanitizer.
 std::vector<uint32_t> loop_counts();
 
+// Makes the history keep the values of all keys.
+inline void keep_versions(Config& config) {
+  config.watch.history.versioned_prefixes = {"*"};
+}
+
 class NodeHarness {
  public:
   // `change` may modify the configuration that is used for every start of the node.

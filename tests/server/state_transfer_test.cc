@@ -243,17 +243,16 @@ TEST(StateWatch, SendsTheOtherKeysWhileALargeOneKeepsBeingReplaced) {
   EXPECT_EQ(rig.at_newest_sync, rig.stored("*"));
 }
 
-TEST(StateWatch, ReadsTheSecretsThatTheHistoryLacks) {
+TEST(StateWatch, ReadsWhatTheHistoryLacks) {
   StateRig rig(1 << 20);
-  rig.run(words("SECRETPREFIXES SET secret"));
   rig.subscribe("*");
   rig.settle();
   rig.got.clear();
   rig.room = 0;
-  for (const char* line : {"SET secret old", "SET open 1", "SET secret new"}) rig.run(words(line));
+  for (const char* line : {"SET s old", "HSET h f v", "SET s new"}) rig.run(words(line));
   rig.turn();
   rig.settle();
-  EXPECT_THAT(rig.got, ElementsAre("set 2-0 open=1", "set 3-0 secret=new", "sync 3-0"));
+  EXPECT_THAT(rig.got, ElementsAre("set 3-0 s=new", "del 2-0 h", "hset 2-0 h=f v", "sync 3-0"));
 }
 
 // `$` in a command stands for a random number, and a letter after it for a key of that type.
@@ -323,6 +322,7 @@ class RandomWrites {
 void play_state_scene(uint64_t seed, size_t& comparisons) {
   RandomWrites writes(seed);
   StateRig rig(std::array<uint64_t, 3>{0, 4 << 10, 16 << 20}[writes.below(3)]);
+  if (writes.below(2) == 0) command::testing::version_all_keys(rig.store);
   if (writes.below(3) == 0) rig.run(words("SECRETPREFIXES SET kl kv0 kz kh1 kx"));
   for (int i = 0; i < 12; ++i) rig.run(writes.fill());
   rig.subscribe("k*");

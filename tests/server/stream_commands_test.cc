@@ -30,7 +30,7 @@ class StreamCommands : public ::testing::TestWithParam<uint32_t> {
   }
   std::string id_of(TestClient& client) { return client.text("CLIENT", "ID"); }
 
-  NodeHarness harness_{GetParam()};
+  NodeHarness harness_{GetParam(), keep_versions};
   TestClient client_{harness_};
 };
 
@@ -376,7 +376,7 @@ TEST(StreamShapes, AreThoseOfRedis) {
   KVORUM_NEEDS(RedisProcess::available(), "redis-server");
   RedisProcess redis;
   KVORUM_NEEDS(redis.is_reference(), "Redis 7.0");
-  NodeHarness harness;
+  NodeHarness harness(1, keep_versions);
   TestClient client(harness);
   client.run("SET", "k", "1");
   redis.ask({"XADD", kName, "1-0", "event", "set", "key", "k", "value", "1"});

@@ -26,7 +26,10 @@ std::string oldest_of(const std::string& refusal) {
 }
 
 TEST(StreamHistory, SaysWhatIsCompacted) {
-  NodeHarness harness(1, [](Config& config) { config.watch.history.max_bytes = 10'000; });
+  NodeHarness harness(1, [](Config& config) {
+    keep_versions(config);
+    config.watch.history.max_bytes = 10'000;
+  });
   TestClient client(harness);
   const std::string value(1000, 'x');
   for (int i = 0; i < 50; ++i) client.run("SET", "k", value);
@@ -67,7 +70,10 @@ TEST(StreamHistory, SaysThatTheChangeAfterAnExcludedIdIsCompacted) {
 }
 
 TEST(StreamHistory, IsDescribed) {
-  NodeHarness harness(2, [](Config& config) { config.watch.history.max_bytes = 10'000; });
+  NodeHarness harness(2, [](Config& config) {
+    keep_versions(config);
+    config.watch.history.max_bytes = 10'000;
+  });
   TestClient client(harness);
   const std::string value(1000, 'x');
   for (int i = 0; i < 50; ++i) client.run("SET", "k", value);
@@ -146,6 +152,7 @@ std::string clients_of(TestClient& client) {
 // The loop of two blocked readers was too busy to get the changes, which were then compacted.
 TEST(StreamHistory, TellsBlockedReadersWhatItCannotKnow) {
   NodeHarness harness(3, [](Config& config) {
+    keep_versions(config);
     config.watch.event_queue_size = 1;
     config.watch.history.max_bytes = 1000;
   });
@@ -200,6 +207,7 @@ class HistoryGap : public ::testing::Test {
   }
 
   NodeHarness harness_{3, [](Config& config) {
+                         keep_versions(config);
                          config.watch.event_queue_size = 1;
                          config.watch.history.max_bytes = 10'000;
                        }};
@@ -238,7 +246,7 @@ class LongHistory : public ::testing::Test {
   }
 
   static constexpr int kChanges = 400;
-  NodeHarness harness_;
+  NodeHarness harness_{1, keep_versions};
   TestClient client_{harness_};
 };
 

@@ -63,7 +63,7 @@ TEST(Watches, FromAnIdReplayAndSaySo) {
   for (int i = 0; i < 3; ++i) heard.push_back(watcher.receive().elements[2].text);
   client.run("DEL", "k");
   heard.push_back(watcher.receive().elements[2].text);
-  EXPECT_EQ(heard, (std::vector<std::string>{"set 1-0 1", "set 2-0 2", "sync 2-0", "del 3-0"}));
+  EXPECT_EQ(heard, (std::vector<std::string>{"set 1-0", "set 2-0 2", "sync 2-0", "del 3-0"}));
 }
 
 TEST(Watches, BegunNowSayWhereTheyStand) {
@@ -85,7 +85,7 @@ TEST(Watches, BegunNowSayWhereTheyStand) {
 
 // The snapshot takes a while, in which the key changes.
 TEST(Watches, BegunInATransactionMissNothingAfterWhatItHasRead) {
-  NodeHarness harness;
+  NodeHarness harness(1, keep_versions);
   TestClient client(harness);
   client.run("SET", "n", "0");
   std::atomic<bool> done = false;
@@ -136,7 +136,10 @@ TEST(Watches, AreRefusedWhole) {
 }
 
 TEST(Watches, FromACompactedIdAreRefused) {
-  NodeHarness harness(1, [](Config& config) { config.watch.history.max_bytes = 10'000; });
+  NodeHarness harness(1, [](Config& config) {
+    keep_versions(config);
+    config.watch.history.max_bytes = 10'000;
+  });
   TestClient client(harness);
   const std::string value(1000, 'x');
   for (int i = 0; i < 50; ++i) client.run("SET", "k", value);
@@ -230,7 +233,10 @@ int mebibytes_that_stall() {
 }
 
 TEST(Watches, SlowReadersCatchUpFromTheHistory) {
-  NodeHarness harness(1, [](Config& config) { config.watch.watcher_buffer_size = 50; });
+  NodeHarness harness(1, [](Config& config) {
+    keep_versions(config);
+    config.watch.watcher_buffer_size = 50;
+  });
   TestClient watcher(harness);
   TestClient client(harness);
   watcher.run("SUBSCRIBE", "__watch__:k");
@@ -253,6 +259,7 @@ TEST(Watches, SlowReadersCatchUpFromTheHistory) {
 TEST(Watches, SlowReadersAreToldWhatTheyLost) {
   NodeHarness harness(1, [](Config& config) {
     config.watch.watcher_buffer_size = 50;
+    keep_versions(config);
     config.watch.history.max_bytes = 4 << 20;
   });
   TestClient watcher(harness);

@@ -180,6 +180,7 @@ TEST_P(History, IsNotKeptUntilThePolicySaysSo) {
 }
 
 TEST_P(History, ChangesItsPolicyInTheMiddleOfAnEntry) {
+  version_all_keys(store_.get());
   const auto set = [](BatchBuilder& batch, std::string_view key) {
     batch.add(std::vector<std::string_view>{"SET", key, "1"});
   };

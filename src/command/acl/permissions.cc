@@ -101,6 +101,45 @@ void add_allowed(const Selector& selector, Access access, Patterns& allowed) {
   }
 }
 
+// The commands that return the content of a key, by its storage::ValueType. DUMP and FETCH stand
+// for all types.
+constexpr std::string_view kContentReads[] = {
+    " get mget getrange substr getbit bitfield_ro ",
+    " lrange lindex ",
+    " smembers sscan srandmember sunion sinter sdiff ",
+    " zrange zrevrange zrangebyscore zrevrangebyscore zscan zrandmember zunion zinter zdiff ",
+    " hget hmget hgetall hscan hrandfield ",
+    " xrange xrevrange xread "};
+
+// The keys that the user can read with one of these commands.
+ReadableKeys keys_read_with(const User& user, const std::vector<const CommandSpec*>& commands) {
+  ReadableKeys readable;
+  for (const Selector& selector : user.selectors) {
+    if (!selector.databases) continue;
+    for (const uint32_t database : *selector.databases) readable.in_named.try_emplace(database);
+  }
+  for (const Selector& selector : user.selectors) {
+    const auto is_allowed = [&selector](const CommandSpec* spec) {
+      return allows_command(selector, *spec, {});
+    };
+    if (std::ranges::none_of(commands, is_allowed)) continue;
+    if (!selector.databases) add_allowed(selector, kMayRead, readable.elsewhere);
+    for (auto& [database, patterns] : readable.in_named) {
+      if (selector.allows_database(database)) add_allowed(selector, kMayRead, patterns);
+    }
+  }
+  return readable;
+}
+
+// Whatever their types are.
+bool covers_names(const ReadableKeys& now, const ReadableKeys& before) {
+  const auto is_covered = [&now](const auto& named) {
+    return covers(now.in(named.first), named.second);
+  };
+  return covers(now.elsewhere, before.elsewhere) &&
+         std::ranges::all_of(before.in_named, is_covered);
+}
+
 bool covers_selector(const Selector& now, const Selector& before, const CommandTable& table) {
   if (!covers_databases(now, before)) return false;
   if (!covers(now.keys, before.keys) || !covers(now.channels, before.channels)) return false;
@@ -152,24 +191,24 @@ std::optional<Denial> check(const User& user, const CommandTable& table, const C
 }
 
 ReadableKeys readable_keys(const User& user, const CommandTable& table) {
-  const std::vector<const CommandSpec*> rows = table.all_rows();
-  ReadableKeys readable;
-  for (const Selector& selector : user.selectors) {
-    if (!selector.databases) continue;
-    for (const uint32_t database : *selector.databases) readable.in_named.try_emplace(database);
+  std::vector<const CommandSpec*> reads = table.all_rows();
+  std::erase_if(reads, [](const CommandSpec* spec) {
+    if (!is_in_category(*spec, "@read")) return true;
+    const std::vector<KeySpec> keys = key_specs_of(*spec);
+    return keys.empty() || access_in(keys.front().flags) != kMayRead;
+  });
+  ReadableKeys readable = keys_read_with(user, reads);
+  std::vector<ReadableKeys> by_type;
+  for (const std::string_view names : kContentReads) {
+    std::vector<const CommandSpec*> of_type = reads;
+    std::erase_if(of_type, [names](const CommandSpec* spec) {
+      return names.find(fmt::format(" {} ", spec->name)) == std::string_view::npos &&
+             spec->name != "dump" && spec->name != "fetch";
+    });
+    by_type.push_back(keys_read_with(user, of_type));
   }
-  for (const Selector& selector : user.selectors) {
-    const auto reads_values = [&selector](const CommandSpec* spec) {
-      if (!is_in_category(*spec, "@read") || !allows_command(selector, *spec, {})) return false;
-      const std::vector<KeySpec> keys = key_specs_of(*spec);
-      return !keys.empty() && access_in(keys.front().flags) == kMayRead;
-    };
-    if (std::ranges::none_of(rows, reads_values)) continue;
-    if (!selector.databases) add_allowed(selector, kMayRead, readable.elsewhere);
-    for (auto& [database, patterns] : readable.in_named) {
-      if (selector.allows_database(database)) add_allowed(selector, kMayRead, patterns);
-    }
-  }
+  const auto has_all = [&readable](const ReadableKeys& keys) { return covers(keys, readable); };
+  if (!std::ranges::all_of(by_type, has_all)) readable.by_type = std::move(by_type);
   return readable;
 }
 
@@ -198,11 +237,11 @@ bool covers(const Patterns& now, const Patterns& before) {
 }
 
 bool covers(const ReadableKeys& now, const ReadableKeys& before) {
-  const auto is_covered = [&now](const auto& named) {
-    return covers(now.in(named.first), named.second);
-  };
-  return covers(now.elsewhere, before.elsewhere) &&
-         std::ranges::all_of(before.in_named, is_covered);
+  for (size_t number = 0; number < std::size(kContentReads); ++number) {
+    const auto type = static_cast<storage::ValueType>(number);
+    if (!covers_names(now.as(type), before.as(type))) return false;
+  }
+  return covers_names(now, before);
 }
 
 bool covers(const User& now, const User& before, const CommandTable& table) {

@@ -3,10 +3,12 @@
 
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "command/acl/database_access.h"
 #include "command/acl/user.h"
 #include "state/denial.h"
+#include "storage/store/store.h"
 
 namespace kvorum::command::acl {
 
@@ -18,7 +20,12 @@ std::optional<Denial> check(const User& user, const CommandTable& table, const C
 struct ReadableKeys {
   std::map<uint32_t, Patterns> in_named;  // in the databases that the user's rules name
   Patterns elsewhere;
+  // Those of them whose content it can read if they have a type. Empty if the type never matters.
+  std::vector<ReadableKeys> by_type = {};
 
+  const ReadableKeys& as(storage::ValueType type) const {
+    return by_type.empty() ? *this : by_type[static_cast<size_t>(type)];
+  }
   const Patterns& in(uint32_t database) const {
     const auto found = in_named.find(database);
     return found == in_named.end() ? elsewhere : found->second;

@@ -15,6 +15,13 @@ std::string option_row(std::string_view name) {
   return std::string(kAfterBodies).append("C").append(name);
 }
 
+std::vector<std::string> read_prefix_option(storage::View& view, std::string_view name) {
+  std::vector<std::string> prefixes;
+  const std::string packed = read_option(view, name).value;
+  for (PackedReader reader(packed); !reader.done();) prefixes.emplace_back(reader.next());
+  return prefixes;
+}
+
 void share_option(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   write_option(keys, args[1], args[2]);
   reply.ok();
@@ -61,11 +68,12 @@ void write_option(Keyspace& keys, std::string_view name, std::string_view value)
 }
 
 std::vector<std::string> read_secret_prefixes(storage::View& view) {
-  std::vector<std::string> prefixes;
-  if (!view.applied_state().configuration->level.has_secret_prefixes()) return prefixes;
-  const std::string packed = read_option(view, kSecretsOption).value;
-  for (PackedReader reader(packed); !reader.done();) prefixes.emplace_back(reader.next());
-  return prefixes;
+  if (!view.applied_state().configuration->level.has_secret_prefixes()) return {};
+  return read_prefix_option(view, kSecretsOption);
+}
+
+std::vector<std::string> read_versioned_prefixes(storage::View& view) {
+  return read_prefix_option(view, kVersionedOption);
 }
 
 std::span<const CommandSpec> stored_option_commands() {

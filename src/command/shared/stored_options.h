@@ -30,6 +30,8 @@ StoredOption read_option(storage::View& view, std::string_view name);
 void write_option(Keyspace& keys, std::string_view name, std::string_view value);
 // Of watch.history.secret_prefixes, each without a final *.
 std::vector<std::string> read_secret_prefixes(storage::View& view);
+// The same for watch.history.versioned_prefixes.
+std::vector<std::string> read_versioned_prefixes(storage::View& view);
 
 std::span<const CommandSpec> stored_option_commands();
 

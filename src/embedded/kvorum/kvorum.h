@@ -126,6 +126,8 @@ struct Event {
   std::string id;
   std::string key;
   std::string value;
+  // The event has come without its string or element. Read the key if you need its content.
+  bool lacks_value = false;
 };
 
 struct WatchOptions {
@@ -228,7 +230,8 @@ inline void decode(Source from, Page& to) {
   decode(from[1], to.entries);
 }
 inline void decode(Source from, Event& to) {
-  to = {from[0].text(), from[1].text(), from[2].text(), from[3].text()};
+  to = {from[0].text(), from[1].text(), from[2].text(), from[3].text(),
+        from[3].type() == KVORUM_NULL};
 }
 inline void decode(Source from, Status& to) {
   to = {static_cast<Status::State>(from[0].number()), from[1].text(), from[2].number(),

@@ -228,7 +228,7 @@ KVORUM_API kvorum_result* kvorum_watch_open(kvorum_node* node, kvorum_bytes patt
                                             kvorum_watch** watch);
 
 // Returns the next event, or NULL if the timeout passes first. A negative timeout waits
-// indefinitely.
+// indefinitely. The event's value is null if the event has come without its string or element.
 KVORUM_API kvorum_result* kvorum_watch_poll(kvorum_watch* watch, int64_t timeout_ms);
 
 // Calls the callback with each event from now on. Replaces the previous callback.

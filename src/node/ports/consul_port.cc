@@ -19,16 +19,17 @@ namespace kvorum::server {
 
 namespace {
 
-// As for watches: a user sees the keys that it can read with some command.
+// As for watches. Records and sessions are strings, so the user must be able to read that type.
 consul::Rights rights_of(const std::shared_ptr<const Account>& account,
                          const command::CommandTable& table) {
   if (account == nullptr || !account->user.enabled) return {};
-  consul::Rights rights{!account->is_open(), account->readable.in(0).all,
-                        [account](std::string_view key) {
-                          const command::acl::Patterns& readable = account->readable.in(0);
+  const command::acl::Patterns& readable = account->readable.as(storage::ValueType::kString).in(0);
+  // The account keeps `readable` alive.
+  consul::Rights rights{!account->is_open(), readable.all,
+                        [account, &readable](std::string_view key) {
                           return readable.all || readable.allow(key, command::acl::kMayRead);
                         }};
-  for (const command::acl::Pattern& pattern : account->readable.in(0).some) {
+  for (const command::acl::Pattern& pattern : readable.some) {
     if ((pattern.access & command::acl::kMayRead) == 0) continue;
     const LiteralPrefix start = literal_prefix(pattern.text);
     rights.areas.push_back({start.text, start.is_prefix()});

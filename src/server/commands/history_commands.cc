@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "command/parse.h"
+#include "command/shared/versions.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
@@ -104,6 +105,8 @@ void range(ClientContext& client, Args args) {
   const std::optional<std::string> target = target_of(client, args[1]);
   if (!target) return;
   if (most <= 0) return client.reply().null_array();
+  if (extras.previous)
+    extras.versioned = command::read_versioned_keys(client.loop().reader().view());
   const EventId through = std::min(*to, last_change(client));
   const std::optional<EventId> needed = needed_from(start, *from);
   HistoryScan scan = kBack ? HistoryScan::backward(*from, through, needed)
@@ -227,8 +230,7 @@ bool check_reached(ClientContext& client, EventId id) {
                           lease_covers_view(client.node().state, client.node().clock);
   const storage::AppliedState& state = client.loop().reader().view().applied_state();
   if (!up_to_date || !is_beyond(id, state)) return true;
-  client.reply().error(
-      compacted_error(client.loop().reader().view(), client.session().database, client.config()));
+  client.reply().error(compacted_error(client.loop().reader().view(), client.session().database));
   return false;
 }
 

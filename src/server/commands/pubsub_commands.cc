@@ -106,7 +106,7 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
   storage::View& view = client.loop().reader().view();
   const storage::HistoryState& history = view.applied_state().history;
   if (channel->after && *channel->after < history_floor(view, client.session().database)) {
-    client.reply().error(compacted_error(view, client.session().database, client.config()));
+    client.reply().error(compacted_error(view, client.session().database));
     return false;
   }
   subscription.watch = true;

@@ -35,6 +35,8 @@ size_t OutputLimits::unread_bytes_max(const Session& session) const {
 void OutputLimits::check(Session& session) {
   size_t unsent = session.connection->output_bytes();
   loop_.stats.output_bytes_max = std::max<uint64_t>(loop_.stats.output_bytes_max, unsent);
+  const uint64_t sent = session.connection->sent_bytes();
+  unsent -= std::min<uint64_t>(unsent, std::max(session.watcher.state_ends_at, sent) - sent);
   const OutputBufferLimit& limit = of(session);
   bool over_soft = limit.soft_bytes > 0 && unsent > limit.soft_bytes;
   if (!over_soft) {

@@ -33,6 +33,9 @@ struct Watcher {
   size_t states = 0;    // its number of watches `@state`
   // What the connection had not sent after the last slice of a state. Changes have room besides it.
   size_t state_unsent = 0;
+  // Where the last part of a state ends among the connection's sent bytes. A state is sent at the
+  // client's pace, so the output limits do not apply to it, however long a string is.
+  uint64_t state_ends_at = 0;
   uint64_t events_unsent = 0;  // appended to the output since it was last empty
   // While it waits for room: what its connection had sent at its last progress, and when that was.
   uint64_t sent_seen = 0;

@@ -11,9 +11,13 @@ void EventText::set(const command::HistoryEvent& event) {
   if (id_ != event.id || has_value_ != event.value.has_value()) replace(event);
 }
 
-void EventText::replace(const command::HistoryEvent& event) {
+void EventText::release_long() {
   constexpr size_t kPayloadCapacityMax = 1 << 20;
-  if (payload_.capacity() > kPayloadCapacityMax) payload_ = std::string();
+  if (payload_.capacity() > kPayloadCapacityMax) std::string().swap(payload_);
+}
+
+void EventText::replace(const command::HistoryEvent& event) {
+  release_long();
   id_ = event.id;
   has_value_ = event.value.has_value();
   channel_.assign(kWatchPrefix).append(command::shown_key(event.key));

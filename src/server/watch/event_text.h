@@ -21,6 +21,8 @@ class EventText {
   void set(const command::HistoryEvent& event);
   // For events that share their id.
   void replace(const command::HistoryEvent& event);
+  // Frees the memory of a long payload. Only replace() may follow.
+  void release_long();
   const std::string& channel() const { return channel_; }
   const std::string& payload() const { return payload_; }
 

@@ -30,23 +30,36 @@ struct HistoryScan::Slice {
   size_t& budget;
   const Take& take;
   const NeedsValue& needs_value;
-  command::HistoryValues& values;
+  Values& values;
+  command::Present present;
   command::Caches caches;
   bool rebuilt_any = false;
   bool ended = false;  // no further events are wanted
   bool cut = false;    // the rest is left for a newer view
   std::optional<command::Databases> databases = {};
+  std::optional<command::KeyStore> keys = {};
 
   // False if no further events are wanted, or if this one is left for a newer view.
   bool pass(const command::HistoryEvent& event) {
     if (event.id <= caches.floor_of(command::split_key(event.key).database)) return true;
+    if (command::CurrentValues::may_complete(event) && (!needs_value || needs_value(event.key)))
+      return pass_completed(event);
     if (event.delta.empty()) return pass_qualified(event);
     if (needs_value && !needs_value(event.key)) return take(event);
     command::HistoryEvent whole = event;
-    if (budget > 0 || !rebuilt_any) whole.value = values.value_of(event, view, reader, budget);
+    if (budget > 0 || !rebuilt_any)
+      whole.value = values.rebuilt.value_of(event, view, reader, budget);
     rebuilt_any = true;
     cut = !whole.value;
     return !cut && take(whole);
+  }
+
+  bool pass_completed(command::HistoryEvent event) {
+    if (!keys) keys.emplace(view);
+    cut = (budget == 0 && rebuilt_any) ||
+          !values.current.complete(event, {view, *keys, reader, present, budget});
+    rebuilt_any = true;
+    return !cut && pass_qualified(event);
   }
 
   // The rows of earlier versions do not have their keys qualified.
@@ -92,23 +105,19 @@ EventId history_floor(storage::View& view, uint32_t database) {
   return std::max(floor, view.applied_state().history.floor);
 }
 
-std::string compacted_error(storage::View& view, uint32_t database, const Config& config) {
+std::string compacted_error(storage::View& view, uint32_t database) {
   const EventId floor = history_floor(view, database);
   const command::CacheRules rules = command::Caches::read(view).rules;
-  std::string reason;
-  if (view.applied_state().history.max_bytes == 0 && config.watch.history.max_bytes != 0) {
-    reason = "no history is kept unless watch.history.max_bytes is set";
-  }
-  if (rules.is_cache(database)) {
-    reason =
-        fmt::format("a cache ({}) keeps no history, whatever watch.history.max_bytes is",
-                    rules.own_limit(database) != nullptr ? "cache.databases" : "maxmemory-policy");
-  }
-  if (reason.empty()) return fmt::format("COMPACTED oldest id is {}", floor);
+  if (!rules.is_cache(database)) return fmt::format("COMPACTED oldest id is {}", floor);
   return fmt::format(
-      "COMPACTED oldest id is {0} because {1}: watch with @state, or from @now and read the keys "
-      "again. Changes are missing up to {0}",
-      floor, reason);
+      "COMPACTED oldest id is {0} because a cache ({1}) keeps no history, whatever "
+      "watch.history.max_bytes is: watch with @state, or from @now and read the keys again. "
+      "Changes are missing up to {0}",
+      floor, rules.own_limit(database) != nullptr ? "cache.databases" : "maxmemory-policy");
+}
+
+command::Present present_of(const Config& config, UnixMillis now) {
+  return {now, command::event_string_bytes_max(config.storage.max_value_bytes)};
 }
 
 EventId HistoryScan::floor_in(storage::View& view) const {
@@ -137,16 +146,12 @@ bool HistoryScan::skip(EventId floor) {
 
 HistoryScan::Stop HistoryScan::advance(storage::View& view, const storage::Reader& reader,
                                        size_t& budget, const Take& take,
-                                       const NeedsValue& needs_value,
-                                       command::HistoryValues* values) {
+                                       const NeedsValue& needs_value, Values* values) {
   const EventId floor = floor_in(view);
-  Slice slice{view,
-              reader,
-              budget,
-              take,
-              needs_value,
-              values != nullptr ? *values : values_,
-              command::Caches::read(view)};
+  Slice slice{view,        reader,
+              budget,      take,
+              needs_value, values != nullptr ? *values : values_,
+              present_,    command::Caches::read(view)};
   if (!forwards_) return advance_backward(slice, floor);
   if (!skip(floor)) return Stop::kCompacted;
   return advance_forward(slice);

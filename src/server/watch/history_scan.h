@@ -15,6 +15,7 @@
 
 #include "base/event_id.h"
 #include "config/config.h"
+#include "state/current_values.h"
 #include "state/history.h"
 #include "state/history_values.h"
 #include "storage/store/store.h"
@@ -28,10 +29,17 @@ bool is_beyond(EventId id, const storage::AppliedState& state);
 // The history has all events of this database after the result, and none before.
 EventId history_floor(storage::View& view, uint32_t database);
 // For a client that needs events before that. Clients take the last word as the id.
-std::string compacted_error(storage::View& view, uint32_t database, const Config& config);
+std::string compacted_error(storage::View& view, uint32_t database);
+command::Present present_of(const Config& config, UnixMillis now);
 
 class HistoryScan {
  public:
+  // What a scan remembers about the values that the rows lack.
+  struct Values {
+    command::HistoryValues rebuilt;
+    command::CurrentValues current;
+  };
+
   // Reads the events after `after`, up to `through`. If `needed` is set, the history must be
   // complete after this id. Otherwise the scan begins with the oldest change that still exists.
   static HistoryScan forward(EventId after, EventId through, std::optional<EventId> needed);
@@ -41,6 +49,8 @@ class HistoryScan {
   // The scan is for one database, so the floor of that one applies. Otherwise it silently lacks
   // the events of caches.
   void set_database(uint32_t database) { database_ = database; }
+  // Call this before each slice.
+  void set_present(command::Present present) { present_ = present; }
   EventId floor_in(storage::View& view) const;
 
   enum class Stop : uint8_t {
@@ -51,11 +61,11 @@ class HistoryScan {
   // Passes every event to `take`, in order, until it returns false. Reads about `budget` bytes of
   // rows and subtracts them from it. `view` must belong to `reader`.
   using Take = std::function<bool(const command::HistoryEvent& event)>;
-  // Values that the history holds as deltas are only rebuilt for the keys that need them: all by
-  // default. Scans that continue each other share `values`.
+  // Values that the rows lack, or hold as deltas, are only found for the keys that need them: all
+  // by default. Scans that continue each other share `values`.
   using NeedsValue = std::function<bool(std::string_view key)>;
   Stop advance(storage::View& view, const storage::Reader& reader, size_t& budget, const Take& take,
-               const NeedsValue& needs_value = {}, command::HistoryValues* values = nullptr);
+               const NeedsValue& needs_value = {}, Values* values = nullptr);
 
   // Frees memory while the scan waits.
   void forget_values() { values_ = {}; }
@@ -94,7 +104,8 @@ class HistoryScan {
   std::optional<uint32_t> database_;
   EventId floor_;
   std::vector<command::HistoryEvent> reversed_;  // events of one row
-  command::HistoryValues values_;
+  command::Present present_;
+  Values values_;
 };
 
 }  // namespace kvorum::server

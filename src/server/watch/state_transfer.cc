@@ -6,6 +6,7 @@
 #include "base/glob.h"
 #include "server/session/authentication.h"
 #include "server/session/session.h"
+#include "server/watch/shown_event.h"
 #include "state/database.h"
 
 namespace kvorum::server {
@@ -29,10 +30,10 @@ enum class Tells : uint8_t {
   kAll,       // the key is gone, or is this string
   kPart,      // an element or a deadline has changed
   kReplaced,  // the key has other content, which is not in the event
-  kNothing,   // the history has left out the value
+  kNothing,   // the event lacks its value
 };
 
-Tells what_it_tells(const command::HistoryEvent& event, bool replayed) {
+Tells what_it_tells(const command::HistoryEvent& event) {
   namespace events = command::events;
   using enum command::NotifyClass;
   const command::EventKind& kind = events::first_of(*event.kind);
@@ -42,7 +43,7 @@ Tells what_it_tells(const command::HistoryEvent& event, bool replayed) {
     return Tells::kAll;
   if (is(events::kExpire, events::kPersist, events::kXTrim) || kind.name.starts_with("xgroup"))
     return Tells::kPart;
-  if (kind.notify == kString) return event.value || !replayed ? Tells::kAll : Tells::kNothing;
+  if (kind.notify == kString) return event.value ? Tells::kAll : Tells::kNothing;
   if (kind.notify == kGeneric) return event.value ? Tells::kAll : Tells::kReplaced;
   if (event.value) return Tells::kPart;
   const bool removes = kind.notify == kZset && !is(events::kZAdd, events::kZIncr);
@@ -75,9 +76,9 @@ void StateTransfer::start_over() {
 
 // Following
 
-bool StateTransfer::follow(const command::HistoryEvent& event, bool replayed) {
+bool StateTransfer::follow(const command::HistoryEvent& event) {
   if (next_key_ && command::shown_key(event.key) >= *next_key_) return skip(event);
-  Tells tells = what_it_tells(event, replayed);
+  Tells tells = what_it_tells(event);
   const bool is_moved = event.kind->notify == command::NotifyClass::kGeneric && event.value;
   if (is_moved && describes_keys_) tells = Tells::kReplaced;
   const bool interrupts = current_ && current_->key() == event.key;
@@ -88,6 +89,8 @@ bool StateTransfer::follow(const command::HistoryEvent& event, bool replayed) {
   const auto unread = unread_.find(event.key);
   if (tells == Tells::kPart) return unread == unread_.end();
   if (tells == Tells::kAll) {
+    // A change that was held back may have created the key, which a mirror has to know.
+    if (unread != unread_.end() && describes_keys_ && event.value) return false;
     if (unread != unread_.end()) take_unread(unread);
     return true;
   }
@@ -125,7 +128,9 @@ size_t StateTransfer::slice_bytes() const {
 void StateTransfer::advance(uint64_t string_bytes_max, BuildingSlice& slice) {
   begins_ = false;
   skipped_bytes_ = 0;
-  string_bytes_max_ = string_bytes_max;
+  // No mirror has a use for very long strings.
+  string_bytes_max_ =
+      std::min(string_bytes_max, describes_keys_ ? command::event_string_bytes_max(0) : UINT64_MAX);
   if (current_ && !continue_key(slice)) return;
   for (auto next = unread_.begin(); next != unread_.end();) {
     const auto unread = next++;
@@ -135,6 +140,12 @@ void StateTransfer::advance(uint64_t string_bytes_max, BuildingSlice& slice) {
   const size_t budget = slice.budget;
   if (next_key_ && budget > 0) scan(slice);
   scanned_bytes_ += budget - slice.budget;
+}
+
+bool StateTransfer::may_read(std::string_view key, const storage::Record& record) const {
+  const storage::ValueType type = record.header.type;
+  return may_read_as(*subscription_.session, key,
+                     type == storage::kChunkedString ? storage::ValueType::kString : type);
 }
 
 // These three return whether the key is complete.
@@ -166,7 +177,8 @@ bool StateTransfer::continue_key(BuildingSlice& slice) {
 bool StateTransfer::resend_key(Unread::iterator unread, BuildingSlice& slice) {
   std::string key = unread->first;
   const EventId newest = slice.keys.newest_change();
-  const std::optional<storage::Record> record = slice.keys.keys().stored(key);
+  std::optional<storage::Record> record = slice.keys.keys().stored(key);
+  if (record && !may_read(key, *record)) record.reset();
   const bool is_string = record && (record->header.type == storage::ValueType::kString ||
                                     record->header.type == storage::kChunkedString);
   if (!slice.reader.consistent()) return false;
@@ -193,7 +205,7 @@ void StateTransfer::scan(BuildingSlice& slice) {
     slice.spend(0);
     if (!selection_.matches(key)) return true;
     std::string qualified = command::qualify(database_, key);
-    if (!may_see(*subscription_.session, qualified)) return true;
+    if (!may_see(*subscription_.session, qualified) || !may_read(qualified, record)) return true;
     current_.emplace(std::move(qualified));
     return ended = send_key(record, slice);
   };

@@ -29,9 +29,8 @@ class StateTransfer {
   bool begins() const { return begins_; }
   void start_over();
 
-  // Call this for every change that the watch selects. `replayed`: it is from the history, which
-  // lacks the values of secret keys. Returns whether the client must get it.
-  bool follow(const command::HistoryEvent& event, bool replayed);
+  // Call this for every change that the watch selects. Returns whether the client must get it.
+  bool follow(const command::HistoryEvent& event);
   // The size for the next slice, with which the transfer outruns new keys.
   size_t slice_bytes() const;
   // The slice's view must be the state after the last change that was passed to follow().
@@ -45,6 +44,7 @@ class StateTransfer {
   bool skip(const command::HistoryEvent& event);
   void read_again(std::string_view key, bool was_interrupted);
   void take_unread(Unread::iterator key);
+  bool may_read(std::string_view key, const storage::Record& record) const;
   bool send_key(const storage::Record& record, BuildingSlice& slice);
   bool continue_key(BuildingSlice& slice);
   bool resend_key(Unread::iterator unread, BuildingSlice& slice);

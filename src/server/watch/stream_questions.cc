@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/watch/shown_event.h"
 #include "state/database.h"
 #include "state/previous.h"
 
@@ -24,10 +25,28 @@ std::vector<std::string_view> fields_of(const command::Previous& previous) {
   return fields;
 }
 
-void append_entry(const command::HistoryEvent& event, std::string& out, EntryExtras extras = {}) {
+// They may refer to `buffer`.
+std::vector<std::string_view> previous_fields(const command::HistoryEvent& event,
+                                              const command::VersionedKeys& versioned,
+                                              std::string& buffer) {
+  using enum command::Previous::Kind;
+  const command::Previous previous = command::Previous::of(event, buffer);
+  std::vector<std::string_view> fields = fields_of(previous);
+  if (previous.kind == kString || previous.kind == kHash) return fields;
+  if (const std::optional<EventId> change = previous.change()) {
+    fields.insert(fields.end(), {"previous-id", buffer = change->to_string()});
+  }
+  if (!versioned.has(event.key) && !versioned.is_secret(event.key)) {
+    fields.insert(fields.end(),
+                  {"enable-versions", "CONFIG SET watch.history.versioned_prefixes <prefixes>"});
+  }
+  return fields;
+}
+
+void append_entry(const command::HistoryEvent& event, std::string& out, const EntryExtras& extras) {
   std::string buffer;
   std::vector<std::string_view> previous;
-  if (extras.previous) previous = fields_of(command::Previous::of(event, buffer));
+  if (extras.previous) previous = previous_fields(event, extras.versioned, buffer);
   resp::ReplyWriter writer(out, resp::Protocol::kResp2);  // arrays are the same in both protocols
   writer.array(2);
   writer.bulk(event.id.to_string());
@@ -65,6 +84,10 @@ bool NamedKeys::have(std::string_view key) const {
   return by_key_.notify(key, [](Subscription&) {}) > 0;
 }
 
+std::optional<command::HistoryEvent> NamedKeys::shown(const command::HistoryEvent& event) const {
+  return have(event.key) ? shown_event(*name_.session, event) : std::nullopt;
+}
+
 HistoryScan::Stop StreamQuestion::take_slice(HistoryScan& scan, storage::View& view,
                                              const storage::Reader& reader, size_t& budget) {
   if (scan.is_overtaken(scan.floor_in(view)) && !start_over()) {
@@ -76,10 +99,11 @@ HistoryScan::Stop StreamQuestion::take_slice(HistoryScan& scan, storage::View& v
 }
 
 bool RangeQuestion::take(const command::HistoryEvent& event) {
-  if (!keys_.have(event.key)) return true;
+  const std::optional<command::HistoryEvent> shown = keys_.shown(event);
+  if (!shown) return true;
   too_large_ = entries_.size() >= bytes_max_;
   if (too_large_) return false;
-  append_entry(event, entries_, extras_);
+  append_entry(*shown, entries_, extras_);
   return ++found_ < most_;
 }
 
@@ -99,7 +123,7 @@ void RangeQuestion::answer(const HistoryScan&, resp::ReplyWriter& reply) const {
 }
 
 bool LengthQuestion::take(const command::HistoryEvent& event) {
-  if (keys_.have(event.key)) ++found_;
+  if (keys_.shown(event)) ++found_;
   return true;
 }
 
@@ -113,9 +137,10 @@ void LengthQuestion::answer(const HistoryScan&, resp::ReplyWriter& reply) const 
 }
 
 bool InfoQuestion::take(const command::HistoryEvent& event) {
-  if (!keys_.have(event.key)) return true;
+  const std::optional<command::HistoryEvent> shown = keys_.shown(event);
+  if (!shown) return true;
   last_.clear();
-  append_entry(event, last_);
+  append_entry(*shown, last_, {});
   if (found_++ > 0) return true;
   first_id_ = event.id;
   first_ = last_;
@@ -180,8 +205,10 @@ bool ReadQuestion::needs_value(std::string_view key) const {
 
 void ReadQuestion::take(ReadName& name, const command::HistoryEvent& event) {
   if (event.id <= name.after || name.found == most_ || bytes_ >= bytes_max_) return;
+  const std::optional<command::HistoryEvent> shown = shown_event(*name.session, event);
+  if (!shown) return;
   const size_t before = name.entries.size();
-  append_entry(event, name.entries);
+  append_entry(*shown, name.entries, {});
   bytes_ += name.entries.size() - before;
   ++found_;
   if (++name.found == most_) ++full_names_;

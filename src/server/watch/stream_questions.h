@@ -5,9 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/event_id.h"
@@ -15,6 +17,7 @@
 #include "server/watch/history_scan.h"
 #include "server/watch/pubsub.h"
 #include "state/history.h"
+#include "state/versioned_keys.h"
 
 namespace kvorum::server {
 
@@ -25,6 +28,8 @@ class NamedKeys {
   NamedKeys(const NamedKeys&) = delete;
   NamedKeys& operator=(const NamedKeys&) = delete;
   bool have(std::string_view key) const;
+  // What the client gets of a change, if anything.
+  std::optional<command::HistoryEvent> shown(const command::HistoryEvent& event) const;
 
  private:
   Subscription name_;
@@ -53,6 +58,7 @@ class StreamQuestion {
 struct EntryExtras {
   bool time = false;  // in Unix milliseconds
   bool previous = false;
+  command::VersionedKeys versioned = {.prefixes = {}};  // with `previous`
 };
 
 // XRANGE and XREVRANGE: up to `most` entries, in the order of the scan. If they take more than
@@ -62,7 +68,7 @@ class RangeQuestion final : public StreamQuestion {
  public:
   RangeQuestion(Session& session, std::string_view target, uint64_t most, size_t bytes_max,
                 EntryExtras extras = {})
-      : keys_(session, target), most_(most), bytes_max_(bytes_max), extras_(extras) {}
+      : keys_(session, target), most_(most), bytes_max_(bytes_max), extras_(std::move(extras)) {}
   bool take(const command::HistoryEvent& event) override;
   bool needs_value(std::string_view key) const override { return keys_.have(key); }
   void answer(const HistoryScan& scan, resp::ReplyWriter& reply) const override;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/watch/history_scan.h"
+#include "server/watch/shown_event.h"
 #include "server/watch/state_transfer.h"
 
 namespace kvorum::server {
@@ -129,7 +130,7 @@ void WatchFeed::live(const replica::LiveEvents& live) {
     if (event.is_notice()) {
       hold(event);
     } else if (news && event.id.revision > revision_) {
-      pass(event, Origin::kLive);
+      pass(event);
     }
   }
   if (news) {
@@ -159,15 +160,14 @@ void WatchFeed::release_first_notice() {
   sink_.notice({.id = first.key(), .kind = notice.kind, .key = notice.key, .value = notice.value});
 }
 
-void WatchFeed::pass(const command::HistoryEvent& event, Origin origin) {
+void WatchFeed::pass(const command::HistoryEvent& event) {
   release_notices(event.id);
-  pubsub_.notify(event.key, [&](Subscription& subscription) { give(subscription, event, origin); });
+  pubsub_.notify(event.key, [&](Subscription& subscription) { give(subscription, event); });
   sink_.passed(event);
   position_ = event.id;
 }
 
-void WatchFeed::give(Subscription& subscription, const command::HistoryEvent& event,
-                     Origin origin) {
+void WatchFeed::give(Subscription& subscription, const command::HistoryEvent& event) {
   Session& session = *subscription.session;
   Watcher& watcher = session.watcher;
   if (watcher.behind || event.id <= watcher.position || event.id <= subscription.after) return;
@@ -175,7 +175,7 @@ void WatchFeed::give(Subscription& subscription, const command::HistoryEvent& ev
     watcher.slow = true;
     return fall_behind(session, std::max(position_, watcher.position));
   }
-  send(subscription, event, origin);
+  send(subscription, event);
 }
 
 // If one watch of a session got an event, its other watches get it too.
@@ -183,18 +183,19 @@ bool WatchFeed::has_room_for(Session& session, EventId id) {
   return session.watcher.last_event == id || sink_.has_room(session);
 }
 
-void WatchFeed::send(Subscription& subscription, const command::HistoryEvent& event,
-                     Origin origin) {
+void WatchFeed::send(Subscription& subscription, const command::HistoryEvent& event) {
   Session& session = *subscription.session;
+  const std::optional<command::HistoryEvent> shown = shown_event(session, event);
+  if (!shown) return;
   session.watcher.last_event = event.id;
   if (!session.watcher.beginning.empty()) mark_start(session);
   if (StateTransfer* state = subscription.state.get()) {
     const bool was_complete = state->is_complete();
-    const bool is_passed_on = state->follow(event, origin == Origin::kHistory);
+    const bool is_passed_on = state->follow(*shown);
     if (was_complete && !state->is_complete()) note_incomplete(subscription);
     if (!is_passed_on) return;
   }
-  sink_.event(subscription, event);
+  sink_.event(subscription, *shown);
   if (subscription.marked) touched_.push_back(&subscription);
 }
 

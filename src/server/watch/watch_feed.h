@@ -17,12 +17,12 @@
 #include "base/function_ref.h"
 #include "replica/stage_messages.h"
 #include "server/session/session.h"
+#include "server/watch/history_scan.h"
 #include "server/watch/lagging_watchers.h"
 #include "server/watch/pubsub.h"
 #include "state/cache/caches.h"
 #include "state/event.h"
 #include "state/history.h"
-#include "state/history_values.h"
 #include "storage/store/store.h"
 
 namespace kvorum::server {
@@ -90,7 +90,8 @@ class WatchFeed {
   // read from the history in `view`: about `budget` bytes, or less if there are no more changes or
   // there is no room. `view` must belong to `reader`, and must not be older than any call of live()
   // so far.
-  void catch_up(storage::View& view, const storage::Reader& reader, size_t budget);
+  void catch_up(storage::View& view, const storage::Reader& reader, size_t budget,
+                command::Present present = {});
   // Whether send_states() has anything to do.
   bool lacks_states() const { return !building_.empty(); }
   // Sends about `budget` bytes of the keys that watches `@state` lack. The newest change in `view`
@@ -120,21 +121,20 @@ class WatchFeed {
     EventId floor;
     EventId end;
     size_t budget = 0;
+    command::Present present = {};
     command::Caches caches = {};  // for their floors
   };
   enum class Stop : uint8_t { kEnd, kBudget, kFull };
   using Visit = std::function<bool(const command::HistoryEvent& event)>;
 
-  enum class Origin : uint8_t { kLive, kHistory };
-
   void listen(Subscription& subscription);
-  void pass(const command::HistoryEvent& event, Origin origin);
+  void pass(const command::HistoryEvent& event);
   void hold(const command::HistoryEvent& notice);
   void release_notices(EventId through);
   void release_first_notice();
-  void give(Subscription& subscription, const command::HistoryEvent& event, Origin origin);
+  void give(Subscription& subscription, const command::HistoryEvent& event);
   bool has_room_for(Session& session, EventId id);
-  void send(Subscription& subscription, const command::HistoryEvent& event, Origin origin);
+  void send(Subscription& subscription, const command::HistoryEvent& event);
   void finish_burst();
   void mark(Subscription& subscription, EventId position);
   void send_mark(Subscription& subscription, EventId position);
@@ -196,7 +196,7 @@ class WatchFeed {
   uint64_t catch_ups_ = 0;
   // Marked watches that got an event since the last mark.
   std::vector<Subscription*> touched_;
-  command::HistoryValues values_;  // empty while nobody is behind
+  HistoryScan::Values values_;  // empty while nobody is behind
 };
 
 }  // namespace kvorum::server

@@ -19,9 +19,10 @@ constexpr size_t kSharedMessagesMax = 100'000;
 
 // Half of the budget goes to the watchers that lack least, each by itself. So they do not wait for
 // the shared pass, which may begin a day earlier.
-void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, size_t budget) {
+void WatchFeed::catch_up(storage::View& view, const storage::Reader& reader, size_t budget,
+                         command::Present present) {
   const storage::AppliedState& state = view.applied_state();
-  Past past{view, reader, state.revision, state.history.floor, state.history.last, budget};
+  Past past{view, reader, state.revision, state.history.floor, state.history.last, budget, present};
   past.caches = command::Caches::read(view);
   lose_cached(past);
   if (behind_) feed_from_history(past);
@@ -47,6 +48,7 @@ WatchFeed::Stop WatchFeed::read(Past& past, EventId& position,
                                 const HistoryScan::NeedsValue& needs_value, const Visit& visit) {
   bool full = false;
   HistoryScan scan = HistoryScan::forward(position, past.end, std::nullopt);
+  scan.set_present(past.present);
   const auto take = [&](const command::HistoryEvent& event) {
     full = !visit(event);
     return !full;
@@ -64,7 +66,7 @@ void WatchFeed::feed_from_history(Past& past) {
   bool whole = true;  // the position is at the end of a revision
   const auto heard = [this](std::string_view key) { return interest_.has_value_of(key); };
   const Stop stop = read(past, position_, heard, [&](const command::HistoryEvent& event) {
-    pass(event, Origin::kHistory);
+    pass(event);
     whole = event.ends_revision;
     return true;
   });
@@ -175,7 +177,7 @@ bool WatchFeed::give_own(Session& session, const command::HistoryEvent& event) {
   notify(session.watcher.by_key, event.key, [&](Subscription& subscription) {
     if (full || event.id <= session.watcher.begin_of(subscription)) return;
     full = !has_room_for(session, event.id);
-    if (!full) send(subscription, event, Origin::kHistory);
+    if (!full) send(subscription, event);
   });
   return !full;
 }
@@ -196,8 +198,7 @@ void WatchFeed::share_pass(Past& past) {
     lagging_.admit(event.id);
     messages += lagging_.notify(event.key, [&](Subscription& watch) {
       if (event.id <= watch.session->watcher.begin_of(watch)) return;
-      has_room_for(*watch.session, event.id) ? send(watch, event, Origin::kHistory)
-                                             : full.push_back(watch.session);
+      has_room_for(*watch.session, event.id) ? send(watch, event) : full.push_back(watch.session);
     });
     for (; !full.empty(); full.pop_back()) lagging_.remove(*full.back());
     lagging_.passed(position = event.id);

@@ -150,6 +150,7 @@ void HashEdit::set_deadline(std::string_view field, UnixMillis deadline, const E
 
 void HashEdit::note_previous(const std::optional<HashField>& old) {
   using enum Previous::Kind;
+  if (!keys_.wants_previous(key_)) return;
   if (!old) return keys_.note_previous({kMissing});
   keys_.note_previous(old->deadline == 0 ? Previous{kString, false, old->value}
                                          : Previous{kUnrecorded, true});

@@ -48,6 +48,11 @@ LEFT_OUT = (
 
 # fmt: off
 EDITS = (
+    # The history keeps old values only on request, so the nodes take that upgrade step.
+    Edit(ALL, "clients/harness.py", '            "--data-dir",\n',
+         '            "--watch.history.versioned-prefixes=*",\n            "--data-dir",\n'),
+    Edit(ALL, "../tools/cluster", '"--data-dir", str(self.data),',
+         '"--watch.history.versioned-prefixes=*", "--data-dir", str(self.data),'),
     # More keys count as service instances.
     without([SECOND], "http/kv_test.py", "targets_come_from_strings_and_hashes"),
     # Scripts may take more steps.

@@ -9,6 +9,8 @@ GONE = ("del", "expired", "rename_from", "move_from")
 UNCHANGED = ("expire", "persist")
 # These contain the new value if it is a string. Otherwise they only say that there is another one.
 ARRIVED = ("rename_to", "copy_to", "restore", "move_to")
+# Other events of a type lack their details only if they come from the history, or are very large.
+NEED_NO_DETAIL = ("xtrim", "xgroup-")
 TYPE_OF_EVENT = {event: type_ for type_ in TYPES for event in type_.changes}
 
 
@@ -49,6 +51,8 @@ class KeyCopy:
         elif event in ARRIVED and detail is not None:
             self.value = String(detail)
         elif event in TYPE_OF_EVENT:
+            if detail is None and not event.startswith(NEED_NO_DETAIL):
+                return False
             type_ = TYPE_OF_EVENT[event]
             if not isinstance(self.value, type_):
                 self.value = type_()

@@ -18,7 +18,7 @@ namespace {
 
 // A watcher with more unsent than this is behind.
 constexpr size_t kUnsentBytesMax = 1 << 20;
-// The same for a watcher that the history could not serve.
+// The same for a watcher to which the history could not give everything.
 constexpr size_t kUnsentWhileLiveMax = 16 << 20;
 // The same while the loop's clients hold half of the memory that they may.
 constexpr size_t kUnsentBytesMin = 4 << 10;
@@ -51,6 +51,12 @@ void publish_fields(NotifyFlags flags, std::string_view key, std::string_view pa
   }
 }
 
+void end_with(Session& session, std::string_view error) {
+  if (session.closing) return;
+  resp::ReplyWriter(session.connection->out(), session.protocol).error(error);
+  session.close_when_flushed();
+}
+
 }  // namespace
 
 bool ChangeDelivery::is_short_of_memory() const {
@@ -58,16 +64,15 @@ bool ChangeDelivery::is_short_of_memory() const {
          pending_bytes_max_of(loop_.config()) / 2;
 }
 
-// A burst must not make a good reader fall behind if the history lacks the values of secret keys,
-// or if it would lose changes because there is no history. An operator who has turned the history
-// off has chosen that, unless a state would start over.
+// A burst must not make a good reader fall behind if the history lacks values or events. An
+// operator who has turned the history off has chosen that, unless a state would start over.
 bool ChangeDelivery::must_stay_live(const Session& session) const {
   if (session.watcher.behind) return false;
   const Config::Watch::History& history = loop_.config().watch.history;
-  const replica::NodeState& state = loop_.node.state;
-  if (!history.secret_prefixes.empty() || state.has_cache.load()) return true;
-  return state.history_max_bytes.load() == 0 &&
-         (session.watcher.states > 0 || history.max_bytes != 0);
+  if (loop_.node.state.has_cache.load()) return true;
+  if (history.max_bytes == 0) return session.watcher.states > 0;
+  return !history.secret_prefixes.empty() ||
+         std::ranges::count(history.versioned_prefixes, "*") == 0;
 }
 
 size_t ChangeDelivery::unsent_bytes_max(bool stays_live) const {
@@ -86,9 +91,8 @@ bool ChangeDelivery::has_room(Session& session) {
     session.watcher.events_unsent = session.watcher.state_unsent = 0;
   const size_t unsent =
       connection.output_bytes() - std::min(connection.output_bytes(), session.watcher.state_unsent);
-  const bool stays_live = must_stay_live(session);
-  if (unsent < unsent_bytes_max(stays_live) &&
-      (session.watcher.events_unsent < loop_.config().watch.watcher_buffer_size || stays_live) &&
+  if (unsent < unsent_bytes_max(must_stay_live(session)) &&
+      session.watcher.events_unsent < loop_.config().watch.watcher_buffer_size &&
       (unsent < kUnsentBytesMin || !is_short_of_memory())) {
     return true;
   }
@@ -109,15 +113,24 @@ size_t ChangeDelivery::room_for_state(Session& session, size_t wanted) {
 }
 
 void ChangeDelivery::state(Subscription& subscription, const command::HistoryEvent& part) {
+  Session& session = *subscription.session;
+  const bool is_too_long = part.kind->number == command::events::kSet.number && !part.value;
+  if (is_too_long && !session.port->describes_keys) {
+    return end_with(session,
+                    "ERR a string of this watch takes more than half of server.max_pending_bytes: "
+                    "raise that option, or watch other keys");
+  }
   state_text_.replace(part);
+  const net::Connection& connection = *session.connection;
+  session.watcher.state_ends_at =
+      connection.sent_bytes() + connection.output_bytes() + state_text_.payload().size();
   send_text(subscription, state_text_);
-  subscription.session->watcher.state_unsent = subscription.session->connection->output_bytes();
+  session.watcher.state_unsent = connection.output_bytes();
+  state_text_.release_long();
 }
 
 void ChangeDelivery::unreadable(Session& session) {
-  resp::ReplyWriter(session.connection->out(), session.protocol)
-      .error(why_view_is_lost(loop_.node.state));
-  session.close_when_flushed();
+  end_with(session, why_view_is_lost(loop_.node.state));
 }
 
 void ChangeDelivery::send_text(Subscription& subscription, const EventText& text) {

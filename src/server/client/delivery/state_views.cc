@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/client_memory.h"
+
 namespace kvorum::server {
 
 namespace {
@@ -39,9 +41,7 @@ void StateViews::release() {
 }
 
 void StateViews::send(storage::View& view, const storage::Reader& reader) {
-  const uint64_t value_bytes_max = loop_.config().storage.max_value_bytes;
-  feed_.send_states(view, reader, command::event_string_bytes_max(value_bytes_max),
-                    kStateBytesPerView);
+  feed_.send_states(view, reader, reply_bytes_max(loop_.config()), kStateBytesPerView);
 }
 
 }  // namespace kvorum::server

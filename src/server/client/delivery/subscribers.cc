@@ -127,7 +127,10 @@ void Subscribers::live(const replica::LiveEvents& events) {
 void Subscribers::catch_up() {
   if (feed_.lags() || feed_.lacks_states()) {
     storage::View& view = reader_.view();
-    if (feed_.lags()) feed_.catch_up(view, reader_.reader(), kCatchUpBytes);
+    if (feed_.lags()) {
+      feed_.catch_up(view, reader_.reader(), kCatchUpBytes,
+                     present_of(loop_.config(), reader_.now(loop_.now())));
+    }
     if (feed_.lacks_states()) state_views_.finish_turn(view, reader_.reader());
     if (feed_.lags()) loop_.events.look_again();
   }

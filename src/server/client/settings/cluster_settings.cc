@@ -194,12 +194,6 @@ void ClusterSettings::refresh() {
 
 void ClusterSettings::pass_to_options() {
   const NotifyFlags letters = loop_.context.config().watch.notify_keyspace_events;
-  const bool has_secrets = !command::setting_in(values_, setting::kSecret).empty();
-  // Events that the applier has dropped may make a loop read a whole batch from the history.
-  command::KeyInterest& interest = loop_.context.node.state.interest;
-  if (std::exchange(has_secrets_, has_secrets) != has_secrets) {
-    has_secrets ? interest.add_all_names() : interest.remove_all_names();
-  }
   const command::Settings shown = settings_of(loop_.context.config());
   const bool is_shown = std::ranges::all_of(shown, [this](const auto& each) {
     return each.first == setting::kPassword ||

@@ -74,7 +74,6 @@ class ClusterSettings {
   ClusterParts& loop_;
   const bool joins_;
   bool is_in_flight_ = false;
-  bool has_secrets_ = false;
   // The shared version, the progress and whether the node was joining, when `values_` were read.
   std::optional<std::tuple<uint64_t, uint32_t, bool>> read_at_;
   command::Settings values_;  // without the users

@@ -128,6 +128,7 @@ void StreamReads::serve(const std::shared_ptr<Job>& job, size_t& budget) {
   storage::View& view = reader_.view();
   // A read that has found nothing yet may as well have started now.
   if (job->may_block()) job->scan.extend(view.applied_state().history.last);
+  job->scan.set_present(present_of(loop_.config(), reader_.now(loop_.now())));
   const HistoryScan::Stop stop =
       job->question->take_slice(job->scan, view, reader_.reader(), budget);
   if (stop == HistoryScan::Stop::kCompacted) return refuse_compacted(*job);
@@ -143,8 +144,7 @@ void StreamReads::serve(const std::shared_ptr<Job>& job, size_t& budget) {
 }
 
 void StreamReads::refuse_compacted(Job& job) {
-  std::string error =
-      fmt::format("-{}\r\n", compacted_error(reader_.view(), job.database, loop_.config()));
+  std::string error = fmt::format("-{}\r\n", compacted_error(reader_.view(), job.database));
   loop_.stats.note_error(error);
   job.end();
   scheduler_.finish(job.request, std::move(error));
