@@ -22,7 +22,7 @@ def left_out(output):
 class Rollbacks:
     def setUp(self):
         super().setUp()
-        self.member = self.enterContext(one_node("--services.prefix", "reg/"))
+        self.member = self.enterContext(one_node("--services.prefix", "reg/", *self.OPTIONS))
         self.call = self.enterContext(self.member.server.client()).call
 
     def newest(self):
@@ -219,12 +219,14 @@ class Rollbacks:
 
 
 class FromHistory(Rollbacks, ArchiveCase):
+    OPTIONS = harness.VERSIONS
+
     def source(self):
         return ()
 
     def test_keys_that_name_no_session_are_ordinary(self):
         # A Consul port would remove these keys as the remains of sessions.
-        server = self.enterContext(harness.running("kvorum"))
+        server = self.enterContext(harness.running("kvorum", *harness.VERSIONS))
         call = self.enterContext(server.client()).call
         call("MSET", "consul/lease/car", "good", "consul/held/mail", "good")
         good = call("FETCH", "none")[0].decode()
@@ -244,9 +246,12 @@ class FromHistory(Rollbacks, ArchiveCase):
 
 
 class FromArchive(Rollbacks, ArchiveCase):
+    OPTIONS = ()
+
     def setUp(self):
         super().setUp()
-        self.archiver([self.member.server]).wait_for("verified")
+        self.running = self.archiver([self.member.server])
+        self.running.wait_for("verified")
 
     def source(self):
         self.wait_archived(self.member.server)
@@ -279,6 +284,19 @@ class FromArchive(Rollbacks, ArchiveCase):
         self.assertEqual(call("GET", "k"), b"good")
         self.assertNotIn("Session", other.get("/v1/kv/job").json[0])
         self.assertEqual(other.get("/v1/session/list").json, [])
+
+    def test_a_session_whose_last_locks_are_not_archived_stays_ended_with_advice(self):
+        session = self.lock(self.member, "job")
+        good = self.newest()
+        source = self.source()
+        self.running.stop()
+        self.assertTrue(self.member.put(f"/v1/kv/later?acquire={session}", "held").json)
+        self.call("FLUSHDB")
+        nodes = ("--nodes", f"127.0.0.1:{self.member.server.port}")
+        output = self.kvorum("rollback", "--prefix", "", good, *source, *nodes)
+        self.assertIn("config set watch.history.versioned_prefixes 'consul/'", output)
+        self.assertEqual(self.sessions(), set())
+        self.assertIsNone(self.holder("job"))
 
     def test_a_lock_that_was_only_renewed_stays(self):
         self.call("SET", "timer", "", "PX", 1000)

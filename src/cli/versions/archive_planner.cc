@@ -6,6 +6,7 @@
 
 #include "base/parse_number.h"
 #include "cli/printing.h"
+#include "cli/subcommands.h"
 #include "cli/versions/history.h"
 #include "client/error.h"
 #include "rdb/codec.h"
@@ -80,8 +81,13 @@ bool dumps_match(std::string_view now, std::string_view then) {
 
 class ArchivePlanner {
  public:
-  ArchivePlanner(client::Remote& client, const PrefixRollback& rollback, ArchivedKeys archived)
-      : client_(client), rollback_(rollback), archived_(std::move(archived)) {
+  ArchivePlanner(client::Remote& client, const PrefixRollback& rollback, ArchivedKeys archived,
+                 ArchiveQuery query, ReadArchive read)
+      : client_(client),
+        rollback_(rollback),
+        archived_(std::move(archived)),
+        query_(std::move(query)),
+        read_(std::move(read)) {
     for (const std::string& key : rollback.kept) archived_.erase(key);
   }
 
@@ -118,6 +124,9 @@ class ArchivePlanner {
       const ArchivedKey& then = archived_.at(key);
       changes[key] = {is_due(then) ? client::Request{"DEL", key} : writing_command(key, then)};
     }
+    finisher_.use_archive([this](const std::string& key, EventId id, uint64_t revision) {
+      return find_version(key, id, revision);
+    });
     auto plan = finisher_.finish(client_, rollback_, *listing, *live, std::move(changes));
     if (!plan || !*plan) return plan;
     if (const auto fits = check_sizes(**plan); !fits) return tl::unexpected(fits.error());
@@ -156,6 +165,27 @@ class ArchivePlanner {
     return {};
   }
 
+  // A key that has changed between the moment and its removal takes a second replay.
+  std::optional<KeyElements> find_version(const std::string& key, EventId id, uint64_t revision) {
+    const auto version_in = [&](const ArchivedKeys& keys) -> std::optional<KeyElements> {
+      const auto found = keys.find(key);
+      if (found == keys.end() || found->second.modified != id) return std::nullopt;
+      return archived_elements(found->second);
+    };
+    if (std::optional<KeyElements> content = version_in(archived_)) return content;
+    const auto [before, is_new] = before_removals_.try_emplace(revision);
+    if (is_new) {
+      ArchiveQuery query = query_;
+      query.moment = EventId{revision - 1, 0}.to_string();
+      query.prefix = finisher_.consul_prefix() + "kv/";
+      client_.disconnect();  // the node may close it during a long replay
+      Result<ArchivedKeys> keys = read_(query);
+      if (!keys) report(keys.error().message);
+      if (keys) before->second = std::move(*keys);
+    }
+    return version_in(before->second);
+  }
+
   // RESTORE would refuse only during the transaction. Without permission for CONFIG, it may.
   Expected<void> check_sizes(const RollbackPlan& plan) {
     const std::string* longest = nullptr;
@@ -187,6 +217,9 @@ class ArchivePlanner {
   client::Remote& client_;
   const PrefixRollback& rollback_;
   ArchivedKeys archived_;
+  ArchiveQuery query_;
+  ReadArchive read_;
+  std::map<uint64_t, ArchivedKeys> before_removals_;  // Consul's entries, by revision
   std::map<std::string, Comparison> compared_;  // so a further plan reads only what has changed
   PlanFinisher finisher_;
 };
@@ -204,7 +237,8 @@ Result<RollbackPlanner> archive_planner(client::Remote& client, const PrefixRoll
   client.disconnect();
   Result<ArchivedKeys> archived = read(query);
   if (!archived) return tl::unexpected(archived.error());
-  return RollbackPlanner(ArchivePlanner(client, rollback, std::move(*archived)));
+  return RollbackPlanner(
+      ArchivePlanner(client, rollback, std::move(*archived), std::move(query), read));
 }
 
 }  // namespace kvorum::cli

@@ -1,8 +1,11 @@
 #include "cli/versions/history.h"
 
+#include <algorithm>
+#include <cctype>
 #include <utility>
 
 #include "base/parse_number.h"
+#include "cli/node_option.h"
 #include "client/event.h"
 
 namespace kvorum::cli {
@@ -57,6 +60,7 @@ void read_previous(std::string_view name, const std::string& text,
                    HistoryEntry::Previous& previous) {
   if (name == "previous") previous.kind = text;
   if (name == "previous-expires") previous.had_deadline = true;
+  if (name == "previous-id") previous.id = EventId::parse(text);
   if (name == "previous-field") previous.fields.emplace_back(text, "");
   if (name != "previous-value") return;
   (previous.fields.empty() ? previous.text : previous.fields.back().second) = text;
@@ -83,6 +87,7 @@ Result<std::vector<HistoryEntry>> parse_history(const resp::Value& reply) {
       if (fields[i].text == "key") entry.key = text;
       if (fields[i].text == "time") entry.time_ms = parse_number<uint64_t>(text).value_or(0);
       if (fields[i].text == "value") entry.value = text;
+      if (fields[i].text == "enable-versions") entry.is_unversioned = true;
       read_previous(fields[i].text, text, entry.previous);
     }
   }
@@ -108,6 +113,22 @@ client::Expected<EventId> read_history_floor(client::Remote& client, const std::
     if (const std::optional<EventId> floor = EventId::parse(fields[i + 1].text)) return *floor;
   }
   return own_failure(kMalformedHistory);
+}
+
+std::string versions_advice(client::Remote& client, const std::string& prefix) {
+  const std::string option = "watch.history.versioned_prefixes";
+  // A list cannot hold every byte, and a shorter prefix covers the same keys.
+  const auto end = std::ranges::find_if(prefix, [](unsigned char byte) {
+    return std::isgraph(byte) == 0 ||
+           std::string_view(",*['\"").find(static_cast<char>(byte)) != std::string_view::npos;
+  });
+  std::string list = end == prefix.begin() ? "*" : std::string(prefix.begin(), end);
+  const std::optional<std::string> now = node_option(client, option).value_or(std::nullopt);
+  if (now && !now->empty()) list = fmt::format("{} {}", *now, list);
+  return fmt::format(
+      "the history keeps no old values of these keys. To keep them from now on, run: redis-cli "
+      "config set {} '{}'{}",
+      option, list, now ? "" : " (with the prefixes that the option already has)");
 }
 
 tl::unexpected<client::Error> own_failure(std::string message) {

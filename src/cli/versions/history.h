@@ -22,9 +22,11 @@ struct HistoryEntry {
   struct Previous {
     std::string kind;
     bool had_deadline = false;
+    std::optional<EventId> id;  // of the replaced version, if the history has only that
     std::string text;
     std::vector<std::pair<std::string, std::string>> fields;
   } previous;
+  bool is_unversioned = false;  // the node says that the history keeps no values of the key
 };
 
 // The name of the stream with the changes of these keys.
@@ -43,6 +45,9 @@ client::Expected<void> read_history_back(client::Remote& client, const std::stri
                                          EventId through, const TakeEntry& take);
 // The newest change of any key that has left the history; 0-0 if it has them all.
 client::Expected<EventId> read_history_floor(client::Remote& client, const std::string& pattern);
+
+// Names the command that makes the history keep the values of the keys with this prefix.
+std::string versions_advice(client::Remote& client, const std::string& prefix);
 
 // A failure that is no reply of a node.
 tl::unexpected<client::Error> own_failure(std::string message);

@@ -1,6 +1,7 @@
 #include "cli/versions/history_planner.h"
 
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "cli/printing.h"
@@ -60,6 +61,7 @@ class HistoryPlanner {
           read_through_ = entry.id;
           if (rollback_.keeps(entry.key)) return true;
           changed_[entry.key].add_later(entry);
+          if (entry.is_unversioned) unversioned_.insert(entry.key);
           last_changes_[entry.key] = entry.id;
           return true;
         });
@@ -108,6 +110,7 @@ class HistoryPlanner {
   Expected<std::optional<RollbackPlan>> plan_for(const KeyListing& listing, const LiveKeys& live) {
     KeyChanges changes;
     size_t obstacles = 0;
+    bool lacks_versions = false;
     for (const auto& [key, past] : changed_) {
       Result<std::vector<client::Request>> commands =
           past.restoring_commands(key, listing.find(key));
@@ -116,10 +119,14 @@ class HistoryPlanner {
         continue;
       }
       if (!commands && ++obstacles <= kObstaclesShownMax) {
-        report(fmt::format("{}: {}", printable(key), commands.error().message));
+        report(fmt::format(
+            "{}: {}", printable(key),
+            unversioned_.contains(key) ? "it is not versioned" : commands.error().message));
       }
+      lacks_versions |= !commands && unversioned_.contains(key);
       if (commands && !commands->empty()) changes[key] = std::move(*commands);
     }
+    if (lacks_versions) report(versions_advice(client_, rollback_.prefix));
     if (obstacles > 0) {
       return own_failure(fmt::format(
           "{} of the keys cannot be restored to {}: use --archive, or leave them out with --keep",
@@ -134,6 +141,7 @@ class HistoryPlanner {
   const EventId target_;
   EventId read_through_;
   std::map<std::string, EventId> last_changes_;
+  std::set<std::string> unversioned_;
   bool needs_whole_history_ = false;
   std::map<std::string, KeyPast> changed_;  // since the target
   PlanFinisher finisher_;

@@ -43,6 +43,13 @@ KeyElements fetched_elements(const client::Entry& entry) {
   return elements;
 }
 
+KeyElements archived_elements(const ArchivedKey& key) {
+  if (key.is_string) return {{KeyElement::Holder::kString, "", key.value, key.deadline != 0}};
+  KeyElements elements;
+  add_dumped_elements(key.value, key.deadline != 0, elements);
+  return elements;
+}
+
 KeyElements written_elements(const std::vector<client::Request>& commands) {
   using enum client::Record::Holder;
   KeyElements elements;

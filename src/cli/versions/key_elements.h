@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/versions/archived_keys.h"
 #include "client/fetch.h"
 #include "client/registry/record.h"
 #include "client/remote.h"
@@ -24,6 +25,7 @@ struct KeyElement {
 using KeyElements = std::vector<KeyElement>;
 
 KeyElements fetched_elements(const client::Entry& entry);
+KeyElements archived_elements(const ArchivedKey& key);
 // What the commands of a planner write to one key.
 KeyElements written_elements(const std::vector<client::Request>& commands);
 // Empty if there is no such field. The field of a string is "".

@@ -198,7 +198,8 @@ Result<std::vector<client::Request>> KeyPast::restoring_commands(const std::stri
   if (then.type == Type::kUnrecorded) {
     return fail(
         "the history does not record its old value: that of a list, sorted set, stream or very "
-        "long string, or one that came by SWAPDB or as a whole collection");
+        "long string, one that came by SWAPDB or as a whole collection, or one from a time when "
+        "the key was not versioned");
   }
   if (then.type == Type::kMissing) {
     return now == nullptr ? std::vector<client::Request>()

@@ -266,6 +266,7 @@ Expected<std::set<std::string>> LiveKeys::spare(client::Remote& client, LostSess
   if (!records.empty()) {
     if (auto read = lost.read(client, *consul_prefix_); !read) return tl::unexpected(read.error());
   }
+  for (const auto& [id, record] : records) lost.look_up_versions(id);
   std::erase_if(
       changes, [this](const auto& change) { return change.second.empty() || keeps(change.first); });
   std::set<std::string> left_out;

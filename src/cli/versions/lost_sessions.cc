@@ -17,7 +17,9 @@ client::Expected<void> LostSessions::read(client::Remote& client,
                                                    });
   if (read || !read.error().is_reply() || read.error().is_temporary()) return read;
   // The user may not read the history, or it has a gap.
+  FindVersion find = std::move(find_version_);
   *this = {};
+  use_archive(std::move(find));
   return {};
 }
 
@@ -34,13 +36,54 @@ void LostSessions::add(const HistoryEntry& entry) {
   holders_.erase(entry.key);
   if (entry.event != "del") return;
   removals_[entry.key] = entry.id;
-  const bool is_semaphore = entry.key.ends_with(kSemaphoreEntry);
-  if (is_semaphore && entry.previous.kind == "string") semaphores_[entry.key] = entry.previous.text;
-  for (const auto& [name, value] : entry.previous.fields) {
-    if (name == "session") holder = value;
-    if (name == "value" && is_semaphore) semaphores_[entry.key] = value;
+  const uint64_t revision = entry.id.revision;
+  if (entry.key.starts_with(prefix_ + "held/")) last_accident_ = revision;
+  if (entry.previous.id) {
+    if (revision == last_accident_ && entry.key.starts_with(prefix_ + "kv/"))
+      unknown_[revision][entry.key] = *entry.previous.id;
+    return;
   }
-  if (!holder.empty()) removed_locks_[{holder, entry.id.revision}].insert(entry.key);
+  using enum client::Record::Holder;
+  KeyElements content;
+  if (entry.previous.kind == "string") content.push_back({kString, "", entry.previous.text});
+  for (const auto& [name, value] : entry.previous.fields) content.push_back({kField, name, value});
+  add_removed(entry.key, revision, content, std::move(holder));
+}
+
+// `holder` applies unless the content names one.
+void LostSessions::add_removed(const std::string& key, uint64_t revision,
+                               const KeyElements& content, std::string holder) {
+  const auto removal = removals_.find(key);
+  const bool is_semaphore = key.ends_with(kSemaphoreEntry) && removal != removals_.end() &&
+                            removal->second.revision == revision;
+  for (const KeyElement& element : content) {
+    if (element.field == "session") holder = element.value;
+    const bool is_value = element.holder == KeyElement::Holder::kString || element.field == "value";
+    if (is_value && is_semaphore) semaphores_[key] = element.value;
+  }
+  if (!holder.empty()) removed_locks_[{holder, revision}].insert(key);
+}
+
+void LostSessions::look_up_versions(const std::string& id) {
+  const std::optional<EventId> held = removal_with(id, prefix_ + "held/" + id);
+  if (!held || !find_version_ || !unknown_.contains(held->revision)) return;
+  std::map<std::string, EventId>& versions = unknown_.at(held->revision);
+  while (!versions.empty()) {
+    const auto& [key, version] = *versions.begin();
+    const std::optional<KeyElements> content = find_version_(key, version, held->revision);
+    if (!content) return;
+    add_removed(key, held->revision, *content, "");
+    versions.erase(versions.begin());
+  }
+  unknown_.erase(held->revision);
+}
+
+bool LostSessions::is_in_doubt(const std::string& key) const {
+  const std::string records = prefix_ + "session/";
+  if (!key.starts_with(records)) return false;
+  const std::string id = key.substr(records.size());
+  const std::optional<EventId> held = removal_with(id, prefix_ + "held/" + id);
+  return held && unknown_.contains(held->revision);
 }
 
 std::optional<EventId> LostSessions::removal_with(const std::string& id,
@@ -58,6 +101,7 @@ std::optional<EventId> LostSessions::removal_with(const std::string& id,
 std::set<std::string> LostSessions::locks_of(const std::string& id, bool has_lease) const {
   const std::optional<EventId> held = removal_with(id, prefix_ + "held/" + id);
   if (!held || (has_lease && !removal_with(id, prefix_ + "lease/" + id))) return {};
+  if (unknown_.contains(held->revision)) return {};
   const auto locks = removed_locks_.find({id, held->revision});
   const auto is_lost = [&](const std::string& key) { return removal_with(id, key) > held; };
   if (locks == removed_locks_.end() || !std::ranges::all_of(locks->second, is_lost)) return {};

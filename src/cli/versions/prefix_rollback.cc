@@ -70,6 +70,7 @@ Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
     if (Status printed = print_line(shown_command(command)); !printed) return printed;
   }
   report_left_out(plan.left_out, rollback.dry_run);
+  if (!plan.advice.empty()) report(plan.advice);
   if (plan.keys == 0 && rollback.prefix.ends_with('*'))
     report("a prefix is no pattern: leave out the *");
   return print_line(

@@ -121,7 +121,15 @@ Expected<std::optional<RollbackPlan>> PlanFinisher::finish(client::Remote& clien
   }
   auto spared = live.spare(client, lost_sessions_, changes);
   if (!spared) return tl::unexpected(spared.error());
-  return RollbackPlan(rollback, listing, live, std::move(changes), std::move(*spared));
+  RollbackPlan plan(rollback, listing, live, std::move(changes), std::move(*spared));
+  const auto is_in_doubt = [this](const std::string& key) {
+    return lost_sessions_.is_in_doubt(key);
+  };
+  if (std::ranges::any_of(plan.left_out, is_in_doubt)) {
+    plan.advice = "sessions are left out because their last locks are not known: " +
+                  versions_advice(client, lost_sessions_.prefix());
+  }
+  return plan;
 }
 
 Expected<void> call_each(client::Remote& client, const std::vector<client::Request>& requests,

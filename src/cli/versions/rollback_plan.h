@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/event_id.h"
@@ -60,6 +61,7 @@ struct RollbackPlan {
   std::vector<client::Request> commands;
   size_t keys = 0;
   std::set<std::string> left_out;  // keys whose change is left out, wholly or in part
+  std::string advice;              // if a session is left out for lack of versions
 };
 
 // The last step of a planner: it spares the live keys among the changes. Use one for all attempts.
@@ -70,6 +72,9 @@ class PlanFinisher {
                                                        const PrefixRollback& rollback,
                                                        const KeyListing& listing,
                                                        const LiveKeys& live, KeyChanges changes);
+  // Call this before each finish().
+  void use_archive(FindVersion find) { lost_sessions_.use_archive(std::move(find)); }
+  const std::string& consul_prefix() const { return lost_sessions_.prefix(); }
 
  private:
   LostSessions lost_sessions_;

@@ -12,6 +12,7 @@
 #include "cli/versions/history.h"
 #include "cli/versions/history_planner.h"
 #include "cli/versions/prefix_rollback.h"
+#include "client/change.h"
 #include "client/event.h"
 
 namespace kvorum::cli {
@@ -49,6 +50,18 @@ std::string utc_time(uint64_t time_ms) {
   return fmt::format("{}.{:03}Z", text.data(), time_ms % 1000);
 }
 
+// Only the node knows, because the history may still have values from an earlier setting.
+void advise_if_unversioned(client::Remote& client, const std::string& name,
+                           const HistoryEntry& version) {
+  const std::string id = version.id.to_string();
+  const auto reply =
+      client.call({"XRANGE", history_name(literal_pattern(version.key)), id, id, "WITHPREVIOUS"});
+  const auto entries = parse_history(reply.value_or(resp::Value()));
+  if (entries && !entries->empty() && entries->front().is_unversioned) {
+    report(versions_advice(client, name));
+  }
+}
+
 Status list_versions(client::Remote& client, const std::string& key, bool prefix, uint32_t count,
                      Millis timeout) {
   const std::string pattern = prefix ? client::prefix_pattern(key) : literal_pattern(key);
@@ -68,6 +81,10 @@ Status list_versions(client::Remote& client, const std::string& key, bool prefix
     if (Status status = print_line(printable(line)); !status) return status;
   }
   if (versions->size() > count) report("there are older changes: raise --count to see them");
+  const auto valueless = std::ranges::find_if(*versions, [](const HistoryEntry& version) {
+    return client::lacks_value({.name = version.event, .value = version.value});
+  });
+  advise_if_unversioned(client, key, valueless != versions->end() ? *valueless : versions->front());
   return ok();
 }
 
@@ -77,6 +94,10 @@ Result<Request> restoring_request(const std::string& key,
                                   const std::vector<HistoryEntry>& versions) {
   const HistoryEntry& version = versions[0];
   if (std::ranges::count(kRemovalEvents, version.event) > 0) return Request{"GETDEL", key};
+  if (client::lacks_value({.name = version.event, .value = version.value})) {
+    return fail("the history lacks the value of {} ({}): use --prefix with --archive", version.id,
+                version.event);
+  }
   if (std::ranges::count(kStringEvents, version.event) == 0 || !version.value) {
     return fail(
         "{} ({}) does not contain a whole value: choose a change of a string, or a deletion",
@@ -101,7 +122,10 @@ Status restore_version(client::Remote& client, const std::string& key, EventId i
         id, printable(key));
   }
   const Result<Request> request = restoring_request(key, *versions);
-  if (!request) return tl::unexpected(request.error());
+  if (!request) {
+    if (!versions->front().value) advise_if_unversioned(client, key, versions->front());
+    return tl::unexpected(request.error());
+  }
   // Sent only once, because a repetition could overwrite somebody's later change.
   const auto reply = client.call(*request);
   if (reply) return print_line(fmt::format("restored {} to {}", printable(key), id));
