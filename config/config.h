@@ -274,6 +274,12 @@ struct Config {
   // The values that were given to Redis' options without an effect (tuning_options.cc).
   std::map<std::string, int64_t> tuning;
   std::map<std::string, std::string> tuning_texts;
+  // How Redis would show a value that kvorum's own option shows otherwise (read_back.h).
+  struct Spelling {
+    std::string own;
+    std::string redis;
+  };
+  std::map<std::string, Spelling> spellings;
 
   // Where clients find this node, in Redis' options (announce_options.cc). Empty and 0: not given.
   struct Announce {

@@ -12,6 +12,7 @@
 #include "base/file_text.h"
 #include "base/function_ref.h"
 #include "base/letter_case.h"
+#include "config/read_back.h"
 #include "config/read_file.h"
 #include "config/text.h"
 #include "resp/quoting.h"
@@ -33,7 +34,7 @@ constexpr std::string_view kBufferLimits = "client-output-buffer-limit";
 // option needs no line.
 std::string conf_line(const Option& option, const Config& config) {
   constexpr std::string_view kBuffer = "server.output_buffer_";
-  const std::string text = option.value.config_text(config);
+  const std::string text = read_back(option, config);
   if (option.path.starts_with(kBuffer)) {
     return fmt::format("{} {} {}", kBufferLimits, option.path.substr(kBuffer.size()), text);
   }

@@ -9,6 +9,7 @@
 #include "base/file_text.h"
 #include "base/letter_case.h"
 #include "config/other_formats.h"
+#include "config/read_back.h"
 #include "config/read_file.h"
 #include "config/redis_persistence.h"
 #include "config/text.h"
@@ -33,8 +34,10 @@ std::string unknown_directive(const Directive& directive) {
 }
 
 MaybeError read_any_value(RedisReading& reading, const Option& option, std::string_view text) {
-  if (option.read_value != nullptr) return option.read_value(reading, option, text);
-  return option.value.parse(reading.config, text);
+  MaybeError wrong = option.read_value != nullptr ? option.read_value(reading, option, text)
+                                                  : option.value.parse(reading.config, text);
+  if (!wrong) note_spelling(reading.config, option, text);
+  return wrong;
 }
 
 void note_read(RedisReading& reading, const Option& option, const std::string& name,
@@ -85,6 +88,7 @@ void settle_memory(RedisReading& reading) {
     const int64_t percent = parse_integer(share.substr(0, share.size() - 1)).value_or(0);
     const uint64_t budget = config.cache.max_bytes != 0 ? config.storage.cache_bytes : 0;
     config.server.max_pending_bytes = budget / 100 * static_cast<uint64_t>(percent);
+    note_spelling(config, *find_config_name("maxmemory-clients"), share);
   }
 }
 

@@ -119,7 +119,10 @@ MaybeError read_clients_memory(RedisReading& reading, const Option& option, std:
                       "percentage argument must be less or equal to 100"};
   }
   Config& config = reading.config;
-  config.server.max_pending_bytes = config.cache.max_bytes / 100 * static_cast<uint64_t>(percent);
+  // As at a start, where it is a share of the memory budget.
+  const uint64_t limit = config.cache.max_bytes;
+  const uint64_t budget = limit == 0 ? 0 : std::clamp<uint64_t>(limit, 64 * kMiB, kTiB);
+  config.server.max_pending_bytes = budget / 100 * static_cast<uint64_t>(percent);
   return std::nullopt;
 }
 
@@ -141,17 +144,10 @@ MaybeError read_output_limits(RedisReading& reading, const Option& option, std::
   return std::nullopt;
 }
 
-// Shows the class of replicas only if it was given.
+// read_back() adds the class of replicas.
 Value output_limits_value() {
-  Value value = limits_by_class({{"normal", FIELD(server.output_buffer_normal)},
-                                 {"pubsub", FIELD(server.output_buffer_pubsub)}});
-  value.config_text = [own_classes = value.config_text](const Config& config) {
-    std::string all = own_classes(config);
-    const auto given = config.tuning_texts.find("client-output-buffer-limit");
-    if (given == config.tuning_texts.end()) return all;
-    return all.insert(all.find("pubsub"), "slave " + given->second + " ");
-  };
-  return value;
+  return limits_by_class({{"normal", FIELD(server.output_buffer_normal)},
+                          {"pubsub", FIELD(server.output_buffer_pubsub)}});
 }
 
 void add_redis_limits(Rows& rows) {

@@ -6,6 +6,7 @@
 #include "base/glob.h"
 #include "base/letter_case.h"
 #include "base/replace_file.h"
+#include "config/read_back.h"
 #include "config/read_file.h"
 #include "config/redis_reading.h"
 #include "config/rewrite.h"
@@ -49,7 +50,7 @@ std::vector<std::pair<std::string, std::string>> RuntimeSettings::get(
   std::vector<std::pair<std::string, std::string>> found;
   std::set<const Option*> seen;
   auto add = [&](const Option& option, std::string_view name) {
-    if (seen.insert(&option).second) found.emplace_back(name, option.value.config_text(*config));
+    if (seen.insert(&option).second) found.emplace_back(name, config::read_back(option, *config));
   };
   for (std::string_view pattern : patterns) {
     if (!is_glob(pattern)) {
@@ -93,6 +94,7 @@ Result<std::vector<std::string>> RuntimeSettings::apply(const std::vector<Change
                                                         Config& config) {
   std::vector<std::string> unused_errors;
   config::RedisReading reading{config, unused_errors};
+  const uint64_t maxmemory_before = config.cache.max_bytes;
   for (const auto& [option, name, text] : changes) {
     const std::string before = option->value.config_text(config);
     if (const config::MaybeError wrong = reading.change(*option, text)) {
@@ -104,6 +106,11 @@ Result<std::vector<std::string>> RuntimeSettings::apply(const std::vector<Change
     if (option->change == config::Change::kToSame && option->value.config_text(config) != before) {
       return set_failed(name, kImmutable);
     }
+  }
+  const Option& clients = *config::find_config_name("maxmemory-clients");
+  if (const std::string share = config::read_back(clients, config);
+      share.ends_with('%') && config.cache.max_bytes != maxmemory_before) {
+    reading.change(clients, share);  // it was valid before
   }
   reading.warn_of_ignored();
   return std::move(reading.warnings);

@@ -90,6 +90,7 @@ kvorum_process_test(clients.spread_differential SCRIPT spread_differential_test.
   LABELS clients IN_CI_WITH address thread)
 kvorum_process_test(clients.script_differential SCRIPT script_differential_test.py LOAD 2
   LABELS clients IN_CI_WITH address thread)
+kvorum_process_test(clients.config_read_back SCRIPT config_read_back_test.py LABELS clients)
 kvorum_process_test(clients.acl_differential SCRIPT acl_differential_test.py LOAD 2 LABELS clients
   IN_CI_WITH address)
 # Whether these understand the replies does not depend on a sanitizer, and redis_py sends the server

@@ -67,8 +67,20 @@ TEST(ConfigGet, AnswersWhatRedisToolsAskFor) {
   EXPECT_EQ(value_of(settings, "proto-max-bulk-len"), "536870912");
   EXPECT_EQ(value_of(settings, "unixsocketperm"), "0");
   EXPECT_EQ(value_of(settings, "client-output-buffer-limit"),
-            "normal 0 0 0 pubsub 33554432 8388608 60");
+            "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60");
   EXPECT_THAT(settings.get(Patterns{"*"}), Contains(Key("storage.cache_bytes")));
+}
+
+TEST(ConfigSet, KeepsAPercentageOfMaxmemory) {
+  RuntimeSettings settings{Config()};
+  ASSERT_EQ(error_of(settings, {{"maxmemory-clients", "5%"}, {"maxmemory", "1g"}}), "");
+  EXPECT_EQ(settings.snapshot()->server.max_pending_bytes, 50'000'000U);
+  ASSERT_EQ(error_of(settings, {{"maxmemory", "2g"}}), "");
+  EXPECT_EQ(settings.snapshot()->server.max_pending_bytes, 100'000'000U);
+  EXPECT_EQ(value_of(settings, "maxmemory-clients"), "5%");
+  ASSERT_EQ(error_of(settings, {{"maxmemory-clients", "100m"}}), "");
+  ASSERT_EQ(error_of(settings, {{"maxmemory", "1g"}}), "");
+  EXPECT_EQ(value_of(settings, "maxmemory-clients"), "100000000");
 }
 
 TEST(ConfigSet, ChangesAllPairsOrNone) {
@@ -128,9 +140,10 @@ TEST(ConfigSet, NormalisesWhatItIsGiven) {
   ASSERT_EQ(error_of(settings, {{"client-query-buffer-limit", "64MB"}}), "");
   EXPECT_EQ(value_of(settings, "client-query-buffer-limit"), "67108864");
   ASSERT_EQ(error_of(settings, {{"loglevel", "verbose"}}), "");
-  EXPECT_EQ(value_of(settings, "loglevel"), "debug");
+  EXPECT_EQ(value_of(settings, "loglevel"), "verbose");
   ASSERT_EQ(error_of(settings, {{"client-output-buffer-limit", "pubsub 1mb 0 0"}}), "");
-  EXPECT_EQ(value_of(settings, "client-output-buffer-limit"), "normal 0 0 0 pubsub 1048576 0 0");
+  EXPECT_EQ(value_of(settings, "client-output-buffer-limit"),
+            "normal 0 0 0 slave 268435456 67108864 60 pubsub 1048576 0 0");
   EXPECT_EQ(value_of(settings, "server.output_buffer_pubsub"), "1048576 0 0");
 }
 

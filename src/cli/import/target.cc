@@ -64,7 +64,10 @@ Status Target::claim(const std::string& source, bool all_databases, ExistingData
   const auto limit = read({{"CONFIG", "GET", "proto-max-bulk-len"}});
   if (!limit) return tl::unexpected(limit.error());
   if (const Replies& pair = limit->front().elements; pair.size() == 2) {
-    request_bytes_max_ = parse_number<uint64_t>(pair[1].text).value_or(request_bytes_max_);
+    // A node shows a higher value as it was given, but applies only this much.
+    constexpr uint64_t kAppliedBytesMax = 1 << 30;
+    const uint64_t shown = parse_number<uint64_t>(pair[1].text).value_or(request_bytes_max_);
+    request_bytes_max_ = std::min(shown, kAppliedBytesMax);
   }
   claim_deferred_ = existing == ExistingData::kDelete;
   return claim_deferred_ ? ok() : claim_now(existing);
