@@ -124,6 +124,8 @@ class FeatureLevel {
   // Each member is the Consul agent of its machine, and the nodes of callers have host names.
   constexpr bool has_agents() const { return number_ >= 11; }
 
+  // A key of a cache counts for no more than it takes in Redis, and must fit the limit.
+  constexpr bool has_redis_sizes() const { return number_ >= 12; }
   // EXEC notices that a watched key was created and removed again.
   constexpr bool has_exact_watch() const { return number_ >= 12; }
   // Leaving out `requirepass` removes only a password that this option had set.

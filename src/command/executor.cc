@@ -141,6 +141,8 @@ void apply_configuration(storage::Transaction& transaction,
     keys.save();
   }
   if (!level.has_caches() && configuration.level.has_caches()) hold_back_eviction(transaction);
+  if (!level.has_redis_sizes() && configuration.level.has_redis_sizes())
+    recount_caches(transaction);
   transaction.set_configuration(configuration);
 }
 
@@ -368,6 +370,10 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     space_.set_limit(budget->limit, budget->spare);
   }
   caches_.settle(keys);
+  if (caches_.take_oversized() && stores_values() && !keys.failed()) {
+    abandoned_.emplace(id, kValueExceedsCache);
+    return false;
+  }
   return !keys.failed();
 }
 
@@ -376,7 +382,7 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
                             ReplyBuffer* replies) {
   if (const auto abandoned = abandoned_.find(id); abandoned != abandoned_.end()) {
     reply.error(abandoned->second);
-    if (abandoned->second == kDoesNotFit) {
+    if (abandoned->second == kDoesNotFit || abandoned->second == kValueExceedsCache) {
       lacked_space_ = true;
     } else {
       ++refused_in_part_;
@@ -421,6 +427,17 @@ bool Executor::has_script() const {
   const auto is_script = [this](Args args) { return runs_script(row_of(args)); };
   if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_script(command->args);
   return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, is_script);
+}
+
+// Other writes, such as EXPIRE, are not to blame for the size of a value.
+bool Executor::stores_values() const {
+  const auto stores = [this](Args args) {
+    const CommandSpec& spec = row_of(args);
+    return has_flag(spec, kFlagDenyOom | kFlagMovesValues) || runs_script(spec);
+  };
+  if (const auto* command = std::get_if<BatchCommand>(&item_)) return stores(command->args);
+  const auto* transaction = std::get_if<BatchTransaction>(&item_);
+  return transaction != nullptr && std::ranges::any_of(transaction->commands, stores);
 }
 
 bool Executor::overfills_cache(Keyspace& keys) const {

@@ -160,6 +160,7 @@ class Executor {
                     ReplyBuffer* replies);
   const acl::User* user_with(std::string_view permissions);
   bool has_script() const;
+  bool stores_values() const;
   bool overfills_cache(Keyspace& keys) const;
   bool run_command(Keyspace& keys, Args args, std::string& out, resp::Protocol protocol,
                    bool reads);

@@ -7,6 +7,7 @@
 #include "config/log_memory.h"
 #include "config/write_limits.h"
 #include "node/folder/data_folder.h"
+#include "state/cache/registry_keys.h"
 
 namespace kvorum::server {
 
@@ -38,8 +39,13 @@ replica::RaftStageOptions stage_options(const Config& config) {
 std::vector<std::string> registry_prefixes_of(const Config& config) {
   std::vector<std::string> prefixes =
       client::registry_prefixes(config.services.prefix, config.services.instances);
+  std::vector<std::string> served;
+  if (config.consul.port != 0 || config.dns.port != 0) served = prefixes;
+  if (config.consul.port != 0) served.push_back(config.consul.prefix);
+  if (config.dns.port != 0) served.push_back(config.dns.record_prefix);
   prefixes.push_back(config.consul.prefix);
   prefixes.push_back(config.dns.record_prefix);
+  for (const std::string& prefix : served) prefixes.push_back(command::reserving_all(prefix));
   return prefixes;
 }
 

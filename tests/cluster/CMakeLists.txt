@@ -51,6 +51,9 @@ kvorum_process_test(cluster.eviction_policies SCRIPT eviction/policies_test.py S
   LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.eviction_members SCRIPT eviction/members_test.py SECONDS 15
   LABELS cluster IN_CI_WITH thread)
+kvorum_process_test(cluster.eviction_sizes SCRIPT eviction/sizes_test.py LABELS cluster)
+kvorum_process_test(cluster.eviction_small_disk SCRIPT eviction/small_disk_test.py SECONDS 10 LOAD 2
+  LABELS cluster long)
 kvorum_process_test(cluster.eviction_history SCRIPT eviction/history_test.py LABELS cluster)
 # Old formats are read before threads start, and the tools have one thread.
 if(NOT KVORUM_SANITIZE MATCHES thread)

@@ -83,9 +83,10 @@ TEST_F(CacheReports, AfterAnUpgradeNeedTheOperatorsWord) {
 TEST_F(CacheReports, NeverEndTheProtectionOfAPrefix) {
   caches_.hear({1, false, {{kLru, 100}, false, {"registry/"}}}, cluster_);
   caches_.hear({1, false, {{kLru, 100}, false, {"services/"}}}, cluster_);
-  EXPECT_FALSE(caches_.rules().may_evict(0, "registry/web", false));
+  EXPECT_EQ(caches_.rules().registry_prefixes,
+            (std::vector<std::string>{"registry/", "services/"}));
   set({kLru});
-  EXPECT_TRUE(caches_.rules().may_evict(0, "registry/web", false));
+  EXPECT_EQ(caches_.rules().registry_prefixes, std::vector<std::string>{"services/"});
 }
 
 TEST_F(CacheReports, AreRefusedIfTheyAreCutShort) {

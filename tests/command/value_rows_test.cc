@@ -163,6 +163,23 @@ TEST_P(ValuesOfEveryType, HaveAKnownSize) {
   for (const Type& type : types()) {
     SCOPED_TRACE(type.name);
     run("FLUSHALL");
+    fill(type, 3000);
+    const uint64_t bytes = std::stoull(run("MEMORY USAGE k SAMPLES 0"));
+    ASSERT_GT(bytes, 10'000U);
+    for (const std::string_view options : {"", " SAMPLES 20", " SAMPLES 1"}) {
+      const uint64_t usage = std::stoull(run("MEMORY USAGE k" + std::string(options)));
+      EXPECT_GT(usage, bytes / 2) << options;
+      EXPECT_LT(usage, bytes * 2) << options;
+    }
+  }
+}
+
+// Scripts in old logs depend on it.
+TEST_P(ValuesOfEveryType, HadTheSizeOfTheirRowsAtLevel11) {
+  store_.set_feature_level(kCaches);
+  for (const Type& type : types()) {
+    SCOPED_TRACE(type.name);
+    run("FLUSHALL");
     remove_abandoned_rows();
     fill(type, 3000);
     const uint64_t bytes = element_bytes();

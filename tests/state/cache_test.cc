@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "state/cache/cache_index.h"
+#include "state/cache/cache_keeper.h"
 #include "state/cache/caches.h"
 #include "state/collection/size.h"
 #include "state/database.h"
@@ -51,9 +52,9 @@ class CacheTest : public CommandTest {
       Keyspace keys(view, 0, 0);
       CachePool found;
       keys.keys().for_each(database, {}, [&](std::string_view key, const storage::Record& record) {
-        ++(rules.may_evict(database, key, record.header.deadline != 0) ? found.evictable
-                                                                       : found.kept);
-        found.bytes += bytes_of_key_rows(qualify(database, key).size(), record);
+        const bool has_deadline = record.header.deadline != 0;
+        ++(may_evict(keys, rules, database, key, has_deadline) ? found.evictable : found.kept);
+        found.bytes += bytes_of_key_rows(keys, qualify(database, key), record);
         const std::string value(record.value);
         found.bytes += estimate_element_rows(keys, {record.header, value}, 1 << 20);
         return true;
@@ -139,7 +140,7 @@ TEST_P(CacheTest, KeepsTrueCountsAndEqualStoresThroughRandomCommands) {
 
 TEST_P(CacheTest, EvictsOnlyWhatThePolicyAllowsAndOnlyAsMuchAsNeeded) {
   for (const char* line : {"SET a v EX 100", "SET b v EX 100", "SET plain v", "SET c v EX 100",
-                           "SET services/web/1 v EX 100"}) {
+                           "SET services/web/1 web:80 EX 100"}) {
     in(0, line);
   }
   in(2, "SET a v EX 100");
@@ -147,7 +148,7 @@ TEST_P(CacheTest, EvictsOnlyWhatThePolicyAllowsAndOnlyAsMuchAsNeeded) {
   count_all();
   evict(0, {"a", "b"});
   EXPECT_EQ(run("DBSIZE"), "5");
-  limit(kVolatileLru, pool(0).bytes - 150, 0);
+  limit(kVolatileLru, pool(0).bytes - 70, 0);
   evict(2, {"a"});
   evict(0, {"plain", "services/web/1", "missing", "a", "b", "c"});
   EXPECT_THAT(run.events(), ::testing::ElementsAre("evicted 7-0 a", "evicted 7-1 b"));
@@ -156,10 +157,11 @@ TEST_P(CacheTest, EvictsOnlyWhatThePolicyAllowsAndOnlyAsMuchAsNeeded) {
 
 TEST_P(CacheTest, SparesAKeyThatChangedAfterItWasChosenUnlessTheCacheOverflows) {
   limit(kAllLru, 1000);
+  in(1, "SET other v");
   run.run(in_database(1, {"SET", "k", std::string(950, 'x')}));
   evict(1, {"k"}, 0);
   EXPECT_EQ(in(1, "EXISTS k"), "1");
-  run.run(in_database(1, {"APPEND", "k", std::string(100, 'x')}));
+  run.run(in_database(1, {"APPEND", "other", std::string(100, 'x')}));
   evict(1, {"k"}, 0);
   EXPECT_EQ(in(1, "EXISTS k"), "0");
 }
@@ -171,10 +173,115 @@ TEST_P(CacheTest, RefusesToGrowWhenNothingMayBeEvicted) {
   EXPECT_THAT(run("SET other v EX 10"), is_refused);
   EXPECT_THAT(run.exec({{"DEL", "plain"}, {"SET", "other", "v"}}), is_refused);
   EXPECT_THAT(run.run({"EVAL", "return redis.call('SET', 'other', 'v')", "0"}), is_refused);
-  EXPECT_EQ(run("SET services/web/1 v EX 10"), "OK");
+  EXPECT_THAT(run("SET services/7 v EX 10"), is_refused);
+  EXPECT_EQ(run("SET services/web/1 web:80 EX 10"), "OK");
   EXPECT_EQ(in(1, "MSETEX 1 other v EX 10"), "1");
   EXPECT_EQ(run("DEL plain services/web/1"), "2");
   EXPECT_EQ(run("SET other v"), "OK");
+}
+
+TEST_P(CacheTest, RefusesAValueThatCanNeverStayHoweverItIsWritten) {
+  const std::string large(20'000, 'x');
+  run.run({"SET", "large", large});
+  limit(kAllLru, 10'000);
+  in(1, "SET string old");
+  in(1, "HSET hash field old");
+  const Words writes[] = {{"SET", "new", large},
+                          {"SET", "string", large},
+                          {"MSET", "new", "v", "string", large},
+                          {"SETRANGE", "string", "20000", "x"},
+                          {"HSET", "hash", "field", large},
+                          {"RPUSH", "new", large},
+                          {"XADD", "new", "*", "field", large},
+                          {"EVAL", "redis.call('SET', 'new', string.rep('x', 20000))", "0"}};
+  const auto is_refused = ::testing::HasSubstr("OOM command not allowed");
+  for (const Words& write : writes) EXPECT_THAT(run.run(in_database(1, write)), is_refused);
+  EXPECT_THAT(run("MOVE large 1"), is_refused);
+  EXPECT_THAT(run("COPY large new DB 1"), is_refused);
+  EXPECT_THAT(run.exec({{"DEL", "large"}, in_database(1, writes[0])}), is_refused);
+  EXPECT_EQ(run("EXISTS large"), "1");
+  EXPECT_EQ(in(1, "DBSIZE"), "2");
+  EXPECT_EQ(in(1, "GET string"), "\"old\"");
+  EXPECT_EQ(in(1, "HGET hash field"), "\"old\"");
+  EXPECT_EQ(pool().bytes, recount(1).bytes);
+}
+
+TEST_P(CacheTest, DoesNotBlameLaterWritesForAValueAboveTheLimit) {
+  const std::string part(6000, 'x');
+  run.run(in_database(1, {"RPUSH", "uncounted", part, part}));
+  limit(kAllLru, 10'000);
+  EXPECT_EQ(in(1, "RPUSH uncounted x"), "3");
+  for (const char* length : {"1", "2", "3"}) {
+    EXPECT_EQ(run.run(in_database(1, {"RPUSH", "growing", part})), length);
+  }
+  limit(kVolatileLru, 10'000, 2);
+  EXPECT_EQ(run.run(in_database(2, {"SET", "kept", part + part})), "OK");
+  EXPECT_EQ(in(2, "EXPIRE kept 100"), "1");
+}
+
+TEST_P(CacheTest, KeepsOnlyTheRegistrysOwnKeysUnderAPrefixThatNoPortServes) {
+  limit(kAllLru, 1 << 20, 0);
+  const Words own[] = {{"SET", "services/web/a", "10.0.0.1"},
+                       {"SET", "services/web/b", "[2001:db8::1]:80"},
+                       {"SET", "services/web/c", "\"DB:5432\"\n"},
+                       {"SET", "services/web/d", "db.example.com"},
+                       {"SET", "services/web/e", "https://user@10.0.0.1/api"},
+                       {"SET", "services/web/f", R"({"port": 80, "Host" : "web"})"},
+                       {"SET", "services/web/g@n", R"({"host":"","consul":{}})"},
+                       {"HSET", "services/db", "a", "10.0.0.1:80", "b", "mistake"},
+                       {"SADD", "services/mq", "10.0.0.1:80"},
+                       {"SET", "services/_nodes/n", "{}"},
+                       {"SET", "services/_health/web/a/ttl", "passing"},
+                       {"SET", "services/example.com/txt", "text"}};
+  for (const Words& write : own) {
+    run.run(write);
+    EXPECT_EQ(pool(0).evictable, 0U) << write[1];
+  }
+  const Words others[] = {{"SET", "services/1", "<html>see http://example.com</html>"},
+                          {"SET", "services/2/views", "12"},
+                          {"SET", "services/3", "12:30"},
+                          {"SET", "services/4", R"({"address":"1 High Street"})"},
+                          {"HSET", "services/5", "site", "a.com", "price", "1.5", "name", "x"},
+                          {"RPUSH", "services/6", "10.0.0.1:80"},
+                          {"SET", "other/web/a", "10.0.0.1:80"}};
+  for (const Words& write : others) {
+    run.run(write);
+    EXPECT_EQ(pool(0).kept, std::size(own)) << write[1];
+  }
+  run("SET services/web/d gone");
+  EXPECT_EQ(pool(0).kept, std::size(own) - 1);
+}
+
+TEST_P(CacheTest, EvictsBelowItsLimitDownToACeiling) {
+  limit(kAllLru, 1 << 20);
+  in(1, "MSET a v b v c v");
+  run("SET a v");
+  const std::string ceiling = std::to_string(pool().bytes / 2);
+  const Words entry{"evictto",       ceiling,        "9", "a", qualify(1, "a"),
+                    qualify(1, "b"), qualify(1, "c")};
+  for (int repeated = 0; repeated < 2; ++repeated) run.apply(batch_with(entry));
+  EXPECT_EQ(in(1, "DBSIZE"), "1");
+  EXPECT_EQ(run("DBSIZE"), "1");
+}
+
+TEST_P(CacheTest, HasTheRulesOfLevel11UntilTheLevelRisesAndIsThenCountedAgain) {
+  store_.set_feature_level(kCaches);
+  limit(kAllLru, 20'000, 0);
+  for (int i = 0; i < 300; ++i) run(fmt::format("SADD numbers {}", i));
+  run("SET services/7 v");
+  EXPECT_EQ(pool(0).kept, 1U);
+  EXPECT_EQ(run("MEMORY USAGE services/7"), "85");
+  EXPECT_GT(pool(0).bytes, 6000U);
+  EXPECT_EQ(run.run({"SET", "large", std::string(30'000, 'x')}), "OK");
+  store_.set_feature_level(kFeatureLevelMax);
+  EXPECT_TRUE(pool(0).is_counting);
+  EXPECT_EQ(run("DEL large"), "1");
+  count_all(1);
+  EXPECT_EQ(pool(0).evictable, 2U);
+  EXPECT_EQ(pool(0).bytes, recount(0).bytes);
+  EXPECT_LT(pool(0).bytes, 700U);
+  for (int i = 0; i < 3; ++i) run.expire_due(100);
+  EXPECT_EQ(look([](storage::View& view) { return view.count_elements("\1", "\xff"); }), 302U);
 }
 
 TEST_P(CacheTest, CountsWhatChangedWhileItsKeysWereSwappedOut) {

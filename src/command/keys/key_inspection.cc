@@ -113,17 +113,21 @@ void memory_usage(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!samples) return;
   const std::optional<Record> record = keys.find_stored(args[2], kQuiet);
   if (!record) return reply.null();
-  const uint64_t bytes = bytes_of_key_rows(args[2].size(), *record);
+  const uint64_t bytes = bytes_of_key_rows(keys, args[2], *record);
   if (!spend_elements(keys, *samples, reply)) return;
   reply.integer(static_cast<int64_t>(bytes + estimate_element_rows(keys, *record, *samples)));
 }
 
 void memory_help(Keyspace& keys, Args, ReplyWriter& reply) {
-  static constexpr std::string_view kLines[] = {
+  // A script in the log may store this reply.
+  const std::string_view own_lines[] = {
       "MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
       "USAGE <key> [SAMPLES <count>]",
-      "    About how many bytes <key> and its value take in the store. For a large collection, "
-      "this",
+      keys.feature_level().has_redis_sizes()
+          ? "    The bytes that <key> and its value count for in a cache. For a large collection, "
+            "this"
+          : "    About how many bytes <key> and its value take in the store. For a large "
+            "collection, this",
       "    is estimated from <count> of its elements: 100 by default, at most 10000, which 0 "
       "means.",
       "HELP",
@@ -134,8 +138,7 @@ void memory_help(Keyspace& keys, Args, ReplyWriter& reply) {
       "PURGE",  "    Return unused memory to the system.",
       "STATS",  "    Show what this node uses its memory for.",
   };
-  std::vector<std::string_view> lines(std::begin(kLines), std::end(kLines));
-  // A script in the log may store this reply.
+  std::vector<std::string_view> lines(std::begin(own_lines), std::end(own_lines));
   if (keys.feature_level().has_redis8()) {
     lines.insert(lines.begin() + 1, std::begin(kAboutNode), std::end(kAboutNode));
   }
@@ -224,7 +227,7 @@ constexpr CommandSpec kKeyInspectionRows[] = {
      .group = "server",
      .since = "4.0.0",
      .complexity = "O(1)",
-     .summary = "Estimates what a key and its value take in the store",
+     .summary = "Estimates the size of a key and its value",
      .syntax = "key [SAMPLES count]",
      .handler = Read{memory_usage}},
     {.name = "memory|help",

@@ -30,20 +30,26 @@ void count_cache(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   reply.ok();
 }
 
-void evict_keys(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
-  const std::optional<uint64_t> revision = parse_number<uint64_t>(args[1]);
-  if (!revision) return reply.error(errors::kSyntax);
+// It passes over a key that may not be evicted any more, or whose cache has room by now. So a late
+// or repeated command does no harm. A key that has changed since is spared too, unless its cache is
+// overflowing: otherwise a key that grows all the time would never go.
+// `args` begin with the revision.
+void evict_down_to(std::optional<uint64_t> ceiling, Keyspace& keys, Args args,
+                   resp::ReplyWriter& reply) {
+  const std::optional<uint64_t> revision = parse_number<uint64_t>(args[0]);
+  if (!ceiling || !revision) return reply.error(errors::kSyntax);
   CacheKeeper& keeper = keys.cache_keeper();
-  const Args victims = args.subspan(2);
+  const Args victims = args.subspan(1);
   for (size_t i = 0; i < victims.size(); ++i) {
     if (i % storage::View::kExpectedMax == 0) keys.expect(victims.subspan(i));
     const auto [database, name] = split_key(victims[i]);
     if (!keeper.is_cache(database)) continue;
-    const CachePool pool = keeper.caches().pool_of(database);
+    CachePool pool = keeper.caches().pool_of(database);
+    pool.limit.max_bytes = std::min(pool.limit.max_bytes, *ceiling);
     if (pool.excess_bytes() == 0) continue;
     const std::optional<storage::KeyHeader> header = keys.keys().header(victims[i]);
     if (header && header->modified.revision > *revision && !pool.is_overflowing()) continue;
-    if (!header || !keeper.caches().rules.may_evict(database, name, header->deadline != 0)) {
+    if (!header || !may_evict(keys, keeper.caches().rules, database, name, header->deadline != 0)) {
       // If the index says otherwise, it would offer this key again.
       keeper.note_key(keys.keys().databases().space_of(database), name);
     } else if (keys.due(*header)) {
@@ -54,6 +60,14 @@ void evict_keys(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
     keeper.settle(keys);
   }
   reply.ok();
+}
+
+void evict_keys(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  evict_down_to(UINT64_MAX, keys, args.subspan(1), reply);
+}
+
+void evict_keys_for_disks(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
+  evict_down_to(parse_number<uint64_t>(args[1]), keys, args.subspan(2), reply);
 }
 
 constexpr CommandSpec kCacheRows[] = {
@@ -72,6 +86,11 @@ constexpr CommandSpec kCacheRows[] = {
      .flags = kFlagOnlyInLog | kFlagNoSlowlog | kFlagFast,
      .handler = Write{evict_keys},
      .level = kCaches},
+    {.name = "evictto",
+     .arity = -4,
+     .flags = kFlagOnlyInLog | kFlagNoSlowlog | kFlagFast,
+     .handler = Write{evict_keys_for_disks},
+     .level = first_level_with(&FeatureLevel::has_redis_sizes)},
 };
 
 }  // namespace
@@ -81,8 +100,9 @@ bool adds_to_full_cache(Keyspace& keys, const CommandSpec& spec, Args args) {
   const CacheKeeper& keeper = keys.cache_keeper();
   const uint32_t database = split_key(args[0]).database;
   if (!keeper.is_cache(database) || !keeper.caches().pool_of(database).is_full()) return false;
-  return std::ranges::any_of(
-      keys_of(spec, args), [&keeper](std::string_view key) { return keeper.lacks_room_for(key); });
+  return std::ranges::any_of(keys_of(spec, args), [&](std::string_view key) {
+    return keeper.lacks_room_for(keys, key, args);
+  });
 }
 
 std::span<const CommandSpec> cache_commands() {

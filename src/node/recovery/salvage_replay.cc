@@ -91,6 +91,7 @@ std::optional<std::vector<std::string>> keys_changed_by(const LoggedCall& call) 
   if (is_script_call(call)) return std::nullopt;
   std::vector<std::string> keys;
   if (call.spec->name == "evict") keys.assign(call.args.begin() + 2, call.args.end());
+  if (call.spec->name == "evictto") keys.assign(call.args.begin() + 3, call.args.end());
   if (!command::has_flag(*call.spec, command::kFlagWrite) || call.spec->name == "checkall") {
     return keys;
   }

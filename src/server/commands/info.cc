@@ -97,10 +97,16 @@ void cache_fields(Report& report) {
   }
 }
 
+// Programs divide used_memory by maxmemory, so in a cache it is the figure that the limit applies
+// to.
 void memory_section(Report& report) {
-  uint64_t used = allocated_bytes();
+  const command::Caches& caches = report.request.caches;
+  const uint32_t database = report.request.database;
+  const uint64_t allocated = allocated_bytes();
+  const uint64_t used =
+      caches.rules.is_cache(database) ? caches.pool_of(database).bytes : allocated;
   uint64_t resident = process_memory("VmRSS");
-  uint64_t peak = process_memory("VmHWM");
+  uint64_t peak = std::max(process_memory("VmHWM"), used);
   uint64_t physical =
       static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   storage::StoreStats store = report.node.store.stats();
@@ -113,10 +119,10 @@ void memory_section(Report& report) {
   report.field("total_system_memory", physical);
   report.field("total_system_memory_human", human_bytes(physical));
   cache_fields(report);
-  report.field(
-      "mem_fragmentation_ratio",
-      fmt::format("{:.2f}",
-                  used == 0 ? 0.0 : static_cast<double>(resident) / static_cast<double>(used)));
+  report.field("allocator_allocated", allocated);
+  const double fragmentation =
+      allocated == 0 ? 0.0 : static_cast<double>(resident) / static_cast<double>(allocated);
+  report.field("mem_fragmentation_ratio", fmt::format("{:.2f}", fragmentation));
   report.field("mem_allocator", has_jemalloc() ? "jemalloc" : "libc");
   report.field("overflow_memory_bytes", overflow::bytes());
   report.field("overflow_memory_peak_bytes", overflow::peak_bytes());

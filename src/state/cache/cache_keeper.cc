@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "state/cache/registry_keys.h"
 #include "state/collection/due_work.h"
 #include "state/collection/size.h"
 #include "state/collection/stored.h"
@@ -15,6 +16,8 @@ namespace {
 // A large collection is measured again once this fraction of it may have changed.
 constexpr uint64_t kStaleFraction = 16;
 constexpr uint64_t kMeasuredElementsMax = 1 << 14;
+// What an element's row has in addition to the bytes that the element takes in Redis.
+constexpr uint64_t kUncountedRowBytes = 24;
 // What one step of counting may read.
 constexpr uint64_t kCountedBytesMax = 8 << 20;
 constexpr size_t kNotedBytesKept = 1 << 20;
@@ -29,7 +32,11 @@ IndexedKey::Large measured(Keyspace& keys, const storage::Record& record,
     same.written_bytes += written_bytes;
     const uint64_t changed =
         ++same.changes + std::max(now.count, same.elements) - std::min(now.count, same.elements);
-    if (same.written_bytes < same.body_bytes / kStaleFraction &&
+    const bool has_uncounted_rows =
+        keys.feature_level().has_redis_sizes() && record.header.type != storage::ValueType::kList;
+    const uint64_t row_bytes =
+        same.body_bytes + (has_uncounted_rows ? same.elements * kUncountedRowBytes : 0);
+    if (same.written_bytes < row_bytes / kStaleFraction &&
         changed < same.elements / kStaleFraction) {
       return same;
     }
@@ -43,7 +50,7 @@ IndexedKey::Large measured(Keyspace& keys, const storage::Record& record,
 // A key's row without its deadline. The key is qualified.
 IndexedKey sized(Keyspace& keys, std::string_view key, const storage::Record& record,
                  const std::optional<IndexedKey::Large>& before, uint64_t written_bytes) {
-  IndexedKey row{bytes_of_key_rows(key.size(), record)};
+  IndexedKey row{bytes_of_key_rows(keys, key, record)};
   if (record.header.type == storage::kChunkedString) {
     row.bytes += StringHead::decode(record.value).size;
   } else if (record.header.type != storage::ValueType::kString && read_large(record.value)) {
@@ -51,6 +58,14 @@ IndexedKey sized(Keyspace& keys, std::string_view key, const storage::Record& re
     row.bytes += row.large->body_bytes;
   }
   return row;
+}
+
+// Whether a write has stored all of the value, and not only changed a part of it.
+bool is_new_value(storage::ValueType type, const IndexedKey& old, const IndexedKey& now,
+                  uint64_t written_bytes) {
+  if (type == storage::kChunkedString) return written_bytes >= now.bytes / 2;
+  return type == storage::ValueType::kString ||
+         (old.large && now.large && old.large->body != now.large->body);
 }
 
 // Whether the rows of an index stay right if its database gets the other policy.
@@ -65,7 +80,7 @@ void CacheKeeper::begin(storage::Transaction& transaction) {
   transaction_ = &transaction;
   caches_ = Caches::read(transaction);
   has_cache_ = caches_.rules.has_cache();
-  usage_changed_ = rules_changed_ = spaces_changed_ = false;
+  usage_changed_ = rules_changed_ = spaces_changed_ = has_oversized_ = false;
   noted_.clear();
   names_.clear();
   element_bytes_ = 0;
@@ -79,10 +94,12 @@ void CacheKeeper::end() {
   noted_.shrink_to_fit();
 }
 
-bool CacheKeeper::lacks_room_for(std::string_view key) const {
+bool CacheKeeper::lacks_room_for(Keyspace& keys, std::string_view key,
+                                 std::span<const std::string_view> args) const {
   const auto [database, name] = split_key(key);
-  return is_cache(database) && caches_.pool_of(database).is_full() &&
-         !caches_.rules.is_registry(database, name);
+  if (!is_cache(database) || !caches_.pool_of(database).is_full()) return false;
+  const auto after_key = args.subspan(std::min<size_t>(args.size(), 2));
+  return !is_registry_key(keys, caches_.rules, database, name, after_key);
 }
 
 void CacheKeeper::note_key(uint32_t space, std::string_view key) {
@@ -118,7 +135,10 @@ void CacheKeeper::settle_changes(Keyspace& keys) {
     begin = noted.end;
     const std::optional<uint32_t> database = keys.keys().databases().database_of(noted.space);
     if (!database || !is_cache(*database)) continue;
-    count_key(keys, index_of(noted.space, *database), key, noted.written_bytes);
+    const uint64_t stored =
+        count_key(keys, index_of(noted.space, *database), key, noted.written_bytes);
+    const CachePool pool{.limit = caches_.rules.limit_of(*database)};
+    has_oversized_ |= stored > pool.key_bytes_max() && keys.feature_level().has_redis_sizes();
   }
   noted_.clear();
   names_.clear();
@@ -160,8 +180,8 @@ CacheIndex& CacheKeeper::index_of(uint32_t space, uint32_t database) {
 }
 
 // Makes the key's row say what the key is now. Repeating this does no harm.
-void CacheKeeper::count_key(Keyspace& keys, CacheIndex& index, std::string_view key,
-                            uint64_t written_bytes) {
+uint64_t CacheKeeper::count_key(Keyspace& keys, CacheIndex& index, std::string_view key,
+                                uint64_t written_bytes) {
   const uint64_t hash = cache_hash(key);
   const auto keys_in = [&index](bool evictable) -> uint64_t& {
     return evictable ? index.evictable : index.kept;
@@ -176,17 +196,25 @@ void CacheKeeper::count_key(Keyspace& keys, CacheIndex& index, std::string_view 
   }
   std::optional<IndexedKey> now;
   bool is_evictable = false;
+  uint64_t stored = 0;
   const Joined qualified = joined_qualified(index.database, key);
   if (const auto record = keys.keys().stored(qualified)) {
     const storage::KeyHeader& header = record->header;
     const bool by_deadline =
         caches_.rules.limit_of(index.database).policy == EvictionPolicy::kVolatileTtl;
-    is_evictable = caches_.rules.may_evict(index.database, key, header.deadline != 0);
     const UnixMillis deadline = by_deadline ? header.deadline : 0;
     now = sized(keys, qualified, *record, old ? old->large : std::nullopt, written_bytes);
     now->deadline = deadline;
+    is_evictable = may_evict(keys, caches_.rules, index.database, key, header.deadline != 0);
+    if (is_evictable && old) {
+      const bool is_new = is_new_value(header.type, *old, *now, written_bytes);
+      stored = now->bytes - (is_new ? 0 : std::min(now->bytes, old->bytes));
+    } else if (is_evictable && keys.changed()) {
+      // A key without a row is old if it was only waiting to be counted.
+      stored = header.created.revision == keys.last_change().revision ? now->bytes : 0;
+    }
   }
-  if (old == now && (!old || was_evictable == is_evictable)) return;
+  if (old == now && (!old || was_evictable == is_evictable)) return stored;
   usage_changed_ = true;
   if (old) {
     index.bytes -= old->bytes;
@@ -195,11 +223,12 @@ void CacheKeeper::count_key(Keyspace& keys, CacheIndex& index, std::string_view 
       transaction_->erase_element(index_row(index, was_evictable, hash, key));
     }
   }
-  if (!now) return;
+  if (!now) return 0;
   index.bytes += now->bytes;
   ++keys_in(is_evictable);
   now->encode(value_);
   transaction_->put_element(index_row(index, is_evictable, hash, key), value_);
+  return stored;
 }
 
 void CacheKeeper::count_more(Keyspace& keys, uint64_t keys_max) {
@@ -240,6 +269,13 @@ bool count_exceeds(Keyspace& keys, const std::vector<uint32_t>& databases, uint6
   return bytes > bytes_max;
 }
 
+bool may_evict(Keyspace& keys, const CacheRules& rules, uint32_t database, std::string_view key,
+               bool has_deadline) {
+  const CacheLimit limit = rules.limit_of(database);
+  return limit.evicts() && (has_deadline || !is_volatile(limit.policy)) &&
+         !is_registry_key(keys, rules, database, key);
+}
+
 // The rows of caches can only exist here if version 1.0 has restored a later backup. It does not
 // maintain the indexes.
 void hold_back_eviction(storage::Transaction& transaction) {
@@ -252,6 +288,21 @@ void hold_back_eviction(storage::Transaction& transaction) {
   if (caches.indexes.empty()) return;
   for (const CacheIndex& index : std::exchange(caches.indexes, {})) {
     transaction.put_element(abandoned_body_row(body_of(index)), {});
+  }
+  transaction.put_element(Caches::usage_row(), caches.encode_usage());
+}
+
+// Rows with the old counts must not stay, because they would make a cache evict what fits.
+void recount_caches(storage::Transaction& transaction) {
+  Caches caches;
+  caches.read_usage(transaction);
+  if (caches.indexes.empty()) return;
+  for (CacheIndex& index : caches.indexes) {
+    transaction.put_element(abandoned_body_row(body_of(index)), {});
+    index = {.space = index.space,
+             .database = index.database,
+             .number = ++caches.indexes_made,
+             .uncounted_from = ""};
   }
   transaction.put_element(Caches::usage_row(), caches.encode_usage());
 }

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "state/cache/cache_index.h"
@@ -28,8 +30,13 @@ class CacheKeeper {
   const Caches& caches() const { return caches_; }
   bool has_cache() const { return has_cache_; }
   bool is_cache(uint32_t database) const { return has_cache_ && caches_.rules.is_cache(database); }
-  // Whether a write that adds to this qualified key must be refused, as in Redis.
-  bool lacks_room_for(std::string_view key) const;
+  // Whether a write with these arguments that adds to this qualified key must be refused, as in
+  // Redis.
+  bool lacks_room_for(Keyspace& keys, std::string_view key,
+                      std::span<const std::string_view> args) const;
+  // Whether the items that were settled since the last call have stored a value that can never
+  // stay. From feature level 12.
+  bool take_oversized() { return std::exchange(has_oversized_, false); }
 
   // The key, which is not qualified, was written or removed. Its database must be a cache.
   void note_key(uint32_t space, std::string_view key);
@@ -54,12 +61,16 @@ class CacheKeeper {
   void settle_changes(Keyspace& keys);
   void match_indexes(Keyspace& keys);
   CacheIndex& index_of(uint32_t space, uint32_t database);
-  void count_key(Keyspace& keys, CacheIndex& index, std::string_view key, uint64_t written_bytes);
+  // Returns the bytes of the value that the current item has stored, or those that it has added to
+  // an older value. 0 for a key that may not be evicted.
+  uint64_t count_key(Keyspace& keys, CacheIndex& index, std::string_view key,
+                     uint64_t written_bytes);
 
   storage::Transaction* transaction_ = nullptr;
   Caches caches_;
   bool has_cache_ = false;
   bool usage_changed_ = false;
+  bool has_oversized_ = false;
   // Since the last call of settle().
   bool rules_changed_ = false;
   bool spaces_changed_ = false;
@@ -74,7 +85,13 @@ class CacheKeeper {
 // keys, until they do.
 bool count_exceeds(Keyspace& keys, const std::vector<uint32_t>& databases, uint64_t bytes_max);
 
+// The key is not qualified. Records that were read before are no longer valid afterwards.
+bool may_evict(Keyspace& keys, const CacheRules& rules, uint32_t database, std::string_view key,
+               bool has_deadline);
+
 // For the entry that raises the feature level to 11.
 void hold_back_eviction(storage::Transaction& transaction);
+// For the entry that raises it to 12: every cache gets an empty index, and is counted again.
+void recount_caches(storage::Transaction& transaction);
 
 }  // namespace kvorum::command

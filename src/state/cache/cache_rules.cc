@@ -122,16 +122,4 @@ bool CacheRules::has_cache() const {
   return has_limit_with(*this, [](CacheLimit each) { return each.evicts(); });
 }
 
-bool CacheRules::is_registry(uint32_t database, std::string_view key) const {
-  return database == 0 && std::ranges::any_of(registry_prefixes, [key](const std::string& prefix) {
-           return key.starts_with(prefix);
-         });
-}
-
-bool CacheRules::may_evict(uint32_t database, std::string_view key, bool has_deadline) const {
-  const CacheLimit limit = limit_of(database);
-  return limit.evicts() && (has_deadline || !is_volatile(limit.policy)) &&
-         !is_registry(database, key);
-}
-
 }  // namespace kvorum::command

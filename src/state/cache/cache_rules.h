@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -52,9 +51,6 @@ struct CacheRules {
   bool is_cache(uint32_t database) const { return limit_of(database).evicts(); }
   bool has_policy_without_limit() const;
   bool has_cache() const;
-  // Whether the key, which is not qualified, is of the registry.
-  bool is_registry(uint32_t database, std::string_view key) const;
-  bool may_evict(uint32_t database, std::string_view key, bool has_deadline) const;
 
   bool operator==(const CacheRules&) const = default;
 
@@ -63,7 +59,7 @@ struct CacheRules {
   // does not apply until the operator has confirmed it.
   bool held_back = false;
   EventId changed_at;                          // the newest change of a key before these rules
-  std::vector<std::string> registry_prefixes;  // in database 0
+  std::vector<std::string> registry_prefixes;  // in database 0; see registry_keys.h
 };
 
 }  // namespace kvorum::command

@@ -40,6 +40,8 @@ struct CachePool {
   uint64_t margin() const;
   bool needs_eviction() const { return evictable > 0 && bytes > limit.max_bytes - margin(); }
   uint64_t excess_bytes() const;
+  // A larger key would be evicted even if it were the only one.
+  uint64_t key_bytes_max() const { return limit.max_bytes - margin(); }
   bool is_overflowing() const { return bytes > limit.max_bytes + limit.max_bytes / 16; }
   // Only removals can bring it back within its limit.
   bool is_full() const { return bytes > limit.max_bytes && evictable == 0 && !is_counting; }

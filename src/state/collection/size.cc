@@ -1,15 +1,17 @@
 #include "state/collection/size.h"
 
-#include <algorithm>
 #include <string_view>
 
 #include "state/collection/elements.h"
 #include "state/collection/hash.h"
 #include "state/collection/list.h"
 #include "state/collection/packed.h"
+#include "state/collection/redis_size.h"
+#include "state/collection/size_sample.h"
 #include "state/collection/sort_key.h"
 #include "state/collection/stored.h"
 #include "state/collection/stream_group.h"
+#include "state/database.h"
 
 namespace kvorum::command {
 namespace {
@@ -19,33 +21,10 @@ constexpr uint64_t kRowBytes = 16;
 // The hash of a member, by which elements are ordered.
 constexpr uint64_t kBytesPerPlace = 6;
 
-// The elements that were measured.
-class Sample {
- public:
-  explicit Sample(uint64_t elements_max) : elements_max_(std::max<uint64_t>(elements_max, 1)) {}
-
-  // False: this is enough.
-  bool add(uint64_t bytes) {
-    bytes_ += bytes;
-    return ++elements_ < elements_max_;
-  }
-  // What so many elements take.
-  uint64_t scaled_to(uint64_t elements) const {
-    if (elements_ == 0) return 0;
-    const double each = static_cast<double>(bytes_) / static_cast<double>(elements_);
-    return static_cast<uint64_t>(each * static_cast<double>(elements));
-  }
-
- private:
-  const uint64_t elements_max_;
-  uint64_t elements_ = 0;
-  uint64_t bytes_ = 0;
-};
-
 // The order of members has nothing to do with their sizes, so the first ones are as good as any.
 uint64_t set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Elements set(keys, stored);
-  Sample sample(samples);
+  SizeSample sample(samples);
   set.for_each([&sample](std::string_view member, std::string_view) {
     return sample.add(kRowBytes + kBytesPerPlace + member.size());
   });
@@ -55,7 +34,7 @@ uint64_t set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
 // Each element is also a row in the order of scores.
 uint64_t sorted_set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Elements set(keys, stored);
-  Sample sample(samples);
+  SizeSample sample(samples);
   set.for_each([&sample](std::string_view member, std::string_view) {
     return sample.add(kBytesPerPlace + 2 * (kRowBytes + kScoreBytes + member.size()));
   });
@@ -65,7 +44,7 @@ uint64_t sorted_set_rows(Keyspace& keys, std::string_view stored, uint64_t sampl
 // A field with a deadline is also a row in the order of deadlines.
 uint64_t hash_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Hash hash(keys, stored);
-  Sample sample(samples);
+  SizeSample sample(samples);
   hash.for_each_unordered([&sample](std::string_view name, const HashField& field) {
     uint64_t bytes = kRowBytes + kBytesPerPlace + 1 + name.size() + field.value.size();
     if (field.deadline != 0) bytes += kRowBytes + 2 * sizeof(field.deadline) + name.size();
@@ -79,9 +58,9 @@ uint64_t list_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   constexpr uint64_t kPlaces = 4;
   List list(keys, stored);
   const uint64_t count = list.count();
-  Sample all(samples);
+  SizeSample all(samples);
   for (uint64_t place = 0; place < kPlaces; ++place) {
-    Sample near(samples / kPlaces);
+    SizeSample near(samples / kPlaces);
     list.for_each(count / kPlaces * place, [&](uint64_t, std::string_view element) {
       const uint64_t bytes = packed_bytes(element);
       return all.add(bytes) && near.add(bytes);
@@ -99,8 +78,8 @@ uint64_t group_rows(StreamGroup& group) {
 
 uint64_t stream_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
   Stream stream(keys, stored);
-  Sample all(samples);
-  Sample first(samples / 2);
+  SizeSample all(samples);
+  SizeSample first(samples / 2);
   stream.for_each({}, kStreamIdMax, [&](StreamId, std::string_view fields) {
     const uint64_t bytes = kRowBytes + kStreamIdBytes + sizeof(uint32_t) + fields.size();
     return all.add(bytes) && first.add(bytes);
@@ -116,11 +95,18 @@ uint64_t stream_rows(Keyspace& keys, std::string_view stored, uint64_t samples) 
 
 }  // namespace
 
-uint64_t bytes_of_key_rows(size_t key_bytes, const storage::Record& record) {
+uint64_t bytes_of_key_rows(Keyspace& keys, std::string_view key, const storage::Record& record) {
+  if (keys.feature_level().has_redis_sizes()) {
+    const storage::ValueType type = record.header.type;
+    const bool has_rows = type == storage::kChunkedString ||
+                          (type != storage::ValueType::kString && read_large(record.value));
+    return redis_key_bytes(shown_key(key), record.header) +
+           (has_rows ? 0 : redis_value_bytes(keys, record, kSmallBytesMax));
+  }
   constexpr uint64_t kKeyOverheadBytes = 64;
   constexpr uint64_t kDeadlineOverheadBytes = 32;
-  return 2 * key_bytes + record.value.size() + kKeyOverheadBytes +
-         (record.header.deadline != 0 ? key_bytes + kDeadlineOverheadBytes : 0);
+  return 2 * key.size() + record.value.size() + kKeyOverheadBytes +
+         (record.header.deadline != 0 ? key.size() + kDeadlineOverheadBytes : 0);
 }
 
 uint64_t estimate_element_rows(Keyspace& keys, const storage::Record& record, uint64_t samples) {
@@ -128,6 +114,7 @@ uint64_t estimate_element_rows(Keyspace& keys, const storage::Record& record, ui
   const ValueType type = record.header.type;
   if (type == storage::kChunkedString) return StringHead::decode(record.value).size;
   if (type == ValueType::kString || !read_large(record.value)) return 0;
+  if (keys.feature_level().has_redis_sizes()) return redis_value_bytes(keys, record, samples);
   switch (type) {
     case ValueType::kString:
       break;

@@ -138,6 +138,27 @@ class Limits(caches.Case):
         shown = [caches.info(each, "memory")["maxmemory_policy"] for each in (first, exempt)]
         self.assertEqual(shown, ["allkeys-lru", "noeviction"])
 
+    def test_without_their_ports_only_the_registrys_own_keys_are_spared(self):
+        server = self.start("--cache.policy", "allkeys-lru", "--cache.max-bytes", "256kb")
+        client = self.connect(server, 0)
+        own = write(client, ["services/web/a", "/services/web/b"], value=b"10.0.0.1:80")
+        own += write(client, ["consul/kv/lock", "consul/session/1", "dns.example.com/TXT"])
+        for group in ("services/", "consul/", "dns."):
+            trickle(client, names(group, 400), name="shared")
+        pool = self.assert_full(client, "shared")
+        self.assertEqual(client.call("EXISTS", *own), len(own))
+        self.assertEqual(pool["keys"] - pool["evictable"], len(own))
+
+    def test_used_memory_tells_how_full_the_selected_database_is(self):
+        server = self.start("--cache.databases", "1:allkeys-lru:256kb")
+        client = self.connect(server)
+        write(client, names("key", 400))
+        self.assert_full(client)
+        fields = caches.info(client, "memory")
+        self.assertAlmostEqual(int(fields["used_memory"]) / int(fields["maxmemory"]), 0.95, 1)
+        fields = caches.info(self.connect(server, 0), "memory")
+        self.assertEqual(fields["used_memory"], fields["allocator_allocated"])
+
     def test_nothing_is_evicted_without_both_a_policy_and_a_limit(self):
         server = self.start("--cache.max-bytes", "64kb", "--cache.databases", "1:allkeys-lru:0")
         clients = [self.connect(server, database) for database in (0, 1)]
@@ -185,8 +206,8 @@ class Limits(caches.Case):
         client = self.connect(self.start("--cache.databases", "1:allkeys-lru:256kb"))
         lengths = succeed(client, [("RPUSH", "growing", VALUE)] * 5000)
         self.assertLess(max(lengths), 2500)
-        client.call("SET", "huge", bytes(MIB))
-        settle(client)
+        with self.assertRaisesRegex(harness.ReplyError, "^OOM command not allowed"):
+            client.call("SET", "huge", bytes(MIB))
         self.assertEqual(client.call("EXISTS", "huge"), 0)
 
     def test_a_cache_may_be_larger_than_the_memory(self):

@@ -82,7 +82,7 @@ void CacheInspection::count(const std::string& name, command::CacheIndex& totals
   const bool evictable =
       record.header.deadline != 0 || !is_volatile(caches_.rules.limit_of(kCacheDatabase).policy);
   const uint64_t key_bytes =
-      command::bytes_of_key_rows(command::qualify(kCacheDatabase, name).size(), record);
+      command::bytes_of_key_rows(keys_, command::qualify(kCacheDatabase, name), record);
   uint64_t body_bytes = command::estimate_element_rows(keys_, record, UINT32_MAX);
   const auto stored =
       view_.element(command::index_row(totals, evictable, command::cache_hash(name), name));

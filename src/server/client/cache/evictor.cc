@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/logger.h"
 #include "server/client/disk_admission.h"
 
 namespace kvorum::server {
@@ -21,11 +22,21 @@ constexpr uint64_t kKeysCountedAtOnce = 1024;
 constexpr size_t kVictimsInFlight = 2048;
 constexpr size_t kVictimsInTurnMax = 1 << 16;
 constexpr std::chrono::milliseconds kPauseAfterEvictionError{100};
+constexpr std::chrono::minutes kSmallDiskWarningPeriod{10};
+
+// The budget stands for the disks of a majority, so one small disk does not empty a cache.
+DiskRoom room_for_caches(const replica::NodeState& state) {
+  const std::optional<command::SpaceBudget> budget = state.space.budget();
+  if (!budget || !state.feature_level.load().has_redis_sizes()) return {};
+  return {budget->room(), state.store_file_bytes.load()};
+}
 
 }  // namespace
 
 bool has_to_evict(const replica::NodeState& state) {
-  return state.caches_need_upkeep.load(std::memory_order_relaxed) && state.leader.load();
+  if (!state.has_cache.load(std::memory_order_relaxed) || !state.leader.load()) return false;
+  return state.caches_need_upkeep.load(std::memory_order_relaxed) ||
+         room_for_caches(state).is_short();
 }
 
 Evictor::Evictor(LoopContext& loop, LocalReader& reader, OwnWrites& writes)
@@ -46,10 +57,25 @@ void Evictor::work() {
   const command::Caches caches = command::Caches::read(view);
   // Counting adds rows. It may use the disk's margin, since that is how a full disk gets room.
   const bool may_count = !state.lacks_space() || has_room_to_log(state);
-  for (const command::CachePool& pool : caches.pools()) {
+  for (command::CachePool& pool : caches.pools()) {
+    fit_to_disks(pool);
     if (pool.is_counting && !is_counting_ && may_count) count_more();
     make_room({view, caches, pool, reader_.now(loop_.now()), loop_.config().cache.samples});
   }
+}
+
+void Evictor::fit_to_disks(command::CachePool& pool) {
+  const auto reusable_bytes = [this] { return loop_.node.store.stats().file_bytes_reusable; };
+  const std::optional<uint64_t> ceiling = progress_[pool.database].ceiling.follow(
+      loop_.now(), pool, room_for_caches(loop_.node.state), reusable_bytes);
+  if (!ceiling || *ceiling >= pool.limit.max_bytes) return;
+  const uint64_t limit = std::exchange(pool.limit.max_bytes, *ceiling);
+  if (!pool.needs_eviction() || loop_.now() < next_warning_) return;
+  next_warning_ = loop_.now() + kSmallDiskWarningPeriod;
+  log_warning(
+      "the disk is nearly full, so {} evicts at {} bytes instead of its limit of {}: add space, or "
+      "lower the limit",
+      pool.database ? fmt::format("database {}", *pool.database) : "the cache", *ceiling, limit);
 }
 
 void Evictor::count_more() {
@@ -99,7 +125,14 @@ void Evictor::make_room(const Victims::Source& source) {
 }
 
 void Evictor::send(const Victims::Source& source, std::span<const Victim> victims) {
-  std::vector<std::string> words{"evict", std::to_string(source.view.applied_state().revision)};
+  const command::CacheRules& rules = source.caches.rules;
+  const CacheLimit limit =
+      source.pool.database ? rules.limit_of(*source.pool.database) : rules.shared_limit();
+  std::vector<std::string> words{"evict"};
+  if (source.pool.limit.max_bytes < limit.max_bytes) {
+    words = {"evictto", std::to_string(source.pool.limit.max_bytes)};
+  }
+  words.push_back(std::to_string(source.view.applied_state().revision));
   std::vector<command::KeyUses::Id> ids;
   uint64_t bytes = 0;
   for (const Victim& victim : victims) {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 
+#include "server/client/cache/disk_ceiling.h"
 #include "server/client/cache/victims.h"
 #include "server/client/local_reader.h"
 #include "server/client/own_writes.h"
@@ -35,9 +36,12 @@ class Evictor {
     uint64_t promised_bytes = 0;  // of those victims
     uint64_t max_bytes = 0;       // the limit at the last turn
     uint64_t known_bytes = 0;     // what the pool was expected to hold after that turn
+    DiskCeiling ceiling;
   };
 
   void count_more();
+  // Lowers the pool's limit while the disks are short of room.
+  void fit_to_disks(command::CachePool& pool);
   void make_room(const Victims::Source& source);
   void send(const Victims::Source& source, std::span<const Victim> victims);
   void note_reply(std::string_view reply);
@@ -47,8 +51,9 @@ class Evictor {
   OwnWrites& writes_;
   Victims victims_;
   std::map<PoolName, Progress> progress_;
-  bool is_counting_ = false;  // such a command is in flight
-  Monotonic resume_at_{0};    // after an error
+  bool is_counting_ = false;   // such a command is in flight
+  Monotonic resume_at_{0};     // after an error
+  Monotonic next_warning_{0};  // that the disks limit a cache
 };
 
 }  // namespace kvorum::server
