@@ -211,6 +211,7 @@ Status Node::open_storage() {
     state_.joining_id.store(folder_.node().value());
   }
   raft::Recovered recovered = recovered_from(std::move(recovery), state);
+  commit_note_.add_to(recovered);
   state_.scrub.damaged.store(damaged_ || state_.read_only.load() || is_damage_known(folder_));
   if (rebuilds()) begin_rebuild(recovered);
   log_info("node {} of cluster {}: {} keys at index {}, {} entries to replay", folder_.node(),
@@ -230,6 +231,13 @@ Status Node::open_storage() {
   make_stages(std::move(recovered), *incarnation);
   applier_->set_last_recovered(last);
   if (!rebuilds()) raft_->recall(state.proposers);
+  const bool has_rows = !rebuilds() && !state_.read_only.load();
+  raft_->recall(has_rows ? applier_->stored_terms()
+                         : replica::TermHistory({}, state.applied, state.stamp));
+  // The replay would set the file back.
+  applier_->on_commit([this](raft::EntryId id) {
+    if (state_.has_peers.load() && id.index > replayed_to_) commit_note_.write(id);
+  });
   return ok();
 }
 

@@ -21,6 +21,7 @@
 #include "net/listener.h"
 #include "net/timer.h"
 #include "node/certificates.h"
+#include "node/folder/commit_note.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_state.h"
 #include "node/folder/stored_time_lag.h"
@@ -181,6 +182,7 @@ class Node {
   StageThread backup_thread_{"backup", Pace::kPolite};
   StageThread scrub_thread_{"scrub", Pace::kPolite};
   std::future<void> noting_level_;  // until it is ready, only its thread may change `folder_`
+  CommitNote commit_note_{folder_.path()};
   StoredTimeLag time_lag_{folder_, state_.cluster_time, snapshotter_thread_.waker()};
 
   LoopGroup loops_;

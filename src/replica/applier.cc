@@ -143,6 +143,7 @@ void Applier::handle_inbox() {
 // Empties `entries`.
 void Applier::apply(std::vector<CommittedEntry>& entries) {
   if (state_.rebuild_from.load(std::memory_order_relaxed) != 0) return skip(entries);
+  if (!entries.empty() && note_commit_) note_commit_(entries.back().entry->id);
   if (!entries.empty()) settle_early(entries.front().entry->id);
   // Do not execute entries that a snapshot contains, or that were executed early.
   const raft::Index applied(state_.applied_index.load(std::memory_order_relaxed));
@@ -211,7 +212,7 @@ void Applier::install(Install& request) {
   state_.checkpoint_index.store(after.index.value(), std::memory_order_relaxed);
   clients_.events_skipped();
   raft_->post(RaftStage::Installed{std::move(snapshot.meta), std::move(after.proposers),
-                                   std::move(request.done)});
+                                   std::move(request.done), stored_terms()});
   clients_.applied_moved(after.index);
 }
 
@@ -402,12 +403,23 @@ Applier::Published Applier::published_of_store() {
   }
 }
 
+TermHistory Applier::stored_terms() {
+  for (;;) {
+    storage::Transaction& transaction = writer_->begin();
+    TermHistory terms = TermHistory::read(transaction);
+    const bool failed = transaction.failed();
+    transaction.rollback();
+    if (!failed) return terms;
+  }
+}
+
 command::Executed Applier::execute(const CommittedEntry& committed,
                                    storage::Transaction& transaction, command::EventBatch* events) {
   const raft::Entry& entry = *committed.entry;
   if (entry.kind != raft::EntryKind::kCommands || !committed.origin) {
     return execute_entry(executor_, entry, transaction, events);
   }
+  record_term(transaction, entry);
   begun_.batch = committed.origin->batch;
   begun_.replies.command_protocols = committed.origin->command_protocols;
   begun_.replies.script_arguments = committed.origin->script_arguments;

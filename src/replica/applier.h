@@ -19,6 +19,7 @@
 #include "base/waker.h"
 #include "command/executable.h"
 #include "command/executor.h"
+#include "replica/members/term_history.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
 #include "storage/store/store.h"
@@ -41,6 +42,10 @@ class Applier final : public Stage {
   // Likewise. The log ended with this entry at the start. Subscribers may have heard of it and of
   // those before it, so their messages and notifications are not sent again.
   void set_last_recovered(raft::EntryId last) { last_recovered_ = last; }
+  // Likewise. `note` gets the last committed entry before any client can hear of that entry.
+  void on_commit(std::function<void(raft::EntryId)> note) { note_commit_ = std::move(note); }
+  // Before the stage runs, or on its thread.
+  TermHistory stored_terms();
   // Returns whether commands from another node could be executed here. Called from any thread.
   bool can_execute(std::string_view commands) const {
     return command::is_executable(table_, commands);
@@ -190,6 +195,7 @@ class Applier final : public Stage {
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
   raft::EntryId last_recovered_;
+  std::function<void(raft::EntryId)> note_commit_;
   std::atomic<bool> executes_early_{false};
   std::optional<Early> early_;
   std::atomic<uint64_t> early_index_{0};  // of early_; 0: none

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "command/executable.h"
 #include "raft/configuration.h"
+#include "replica/members/term_history.h"
 #include "state/audit_recorder.h"
 
 namespace kvorum::replica {
@@ -11,6 +12,7 @@ using command::Executed;
 
 Executed execute_entry(command::Executor& executor, const raft::Entry& entry,
                        storage::Transaction& transaction, command::EventBatch* events) {
+  record_term(transaction, entry);
   if (entry.kind == raft::EntryKind::kCommands) {
     return executor.execute(entry, transaction, events, {}, nullptr);
   }

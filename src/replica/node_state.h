@@ -83,6 +83,8 @@ struct NodeState {
   std::atomic<bool> nobody_rebuilds{false};
   // Set by the node at its start: it serves what is left of a damaged store, and stores nothing.
   std::atomic<bool> read_only{false};
+  // Written by the raft stage: members that have committed entries which this node lacks.
+  std::atomic<uint64_t> members_with_lost_entries{0};
   // Written by the thread that receives snapshots.
   std::atomic<bool> snapshot_arrives{false};     // or is being verified
   std::atomic<bool> snapshot_lacks_room{false};  // the last one was refused for that reason

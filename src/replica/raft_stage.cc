@@ -116,6 +116,7 @@ bool RaftStage::drain() {
   // The last entry may have removed a member, which then has to be told. If this node is now alone,
   // there is no later heartbeat that would take care of it.
   if (links_.stale()) links_.update();
+  lost_entries_.send_reports();
   polls_.advance();
   status_.publish();
   return true;
@@ -134,6 +135,9 @@ void RaftStage::follow_leader() {
   if (core_.leader() == known_leader_ && core_.term() == known_term_) return;
   known_leader_ = core_.leader();
   known_term_ = core_.term();
+  if (known_leader_ != raft::kNoNode && core_.role() != raft::Role::kLeader) {
+    lost_entries_.report_to(known_leader_);
+  }
   time_.leader_changed();
   grace_.advance();
   writes_.leader_changed();
@@ -196,6 +200,7 @@ void RaftStage::handle(Linked& message) {
   reads_.linked(message.peer);
   administration_.linked(message.peer);
   incarnations_.introduce(message.peer);
+  lost_entries_.report_to(message.peer);
   users_.linked(message.peer);
 }
 
@@ -240,6 +245,7 @@ void RaftStage::handle(Install& message) {
 void RaftStage::handle(Installed& message) {
   const raft::EntryId last = message.snapshot.last;
   core_.restore(std::move(message.snapshot));
+  lost_entries_.recall(std::move(message.terms));
   executed(last, std::move(message.proposers));
   if (message.done) message.done(ok());
   if (divergence_.has_wrong_state()) peers_.rebuilt();
@@ -325,7 +331,7 @@ void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& no
   if (time_.heard(from, note) || large_.heard(from, note) || polls_.heard(from, note)) return;
   if (disk_handover_.heard(from, note, clock_.monotonic()) || store_checks_.heard(from, note))
     return;
-  if (lack_of_room_.heard(from, note)) return;
+  if (lack_of_room_.heard(from, note) || lost_entries_.heard(from, note)) return;
   if (space_.heard(from, note) || users_.heard(note) || tail_.heard(note)) return;
   divergence_.heard(from, note);
   administration_.reported(from, note);
@@ -356,6 +362,7 @@ void RaftStage::handle(Tick&) {
   store_checks_.tick();
   divergence_.tick();
   lack_of_room_.tick();
+  lost_entries_.tick();
   state_.nobody_rebuilds.store(divergence_.waits_in_vain(), std::memory_order_relaxed);
   if (state_.log_blocked.load(std::memory_order_relaxed)) log_writer_->post_retry();
 }
@@ -398,6 +405,7 @@ void RaftStage::perform(raft::Ready ready) {
 void RaftStage::send_snapshot(raft::NodeId peer) {
   const raft::Member* member = raft::find_member(core_.configuration().members, peer);
   if (member == nullptr || divergence_.has_wrong_state()) return core_.snapshot_impossible(peer);
+  if (!lost_entries_.may_replace_state_of(peer)) return core_.snapshot_sent(peer, {}, false);
   peers_.send_snapshot(*member, core_.first_index().prev());
 }
 
@@ -407,6 +415,7 @@ void RaftStage::apply(std::vector<raft::EntryPtr> entries) {
   for (raft::EntryPtr& entry : entries) {
     // The others will not ask a former member what it has shown (ReadPolls, NodeState::alone).
     if (links_.removed()) break;
+    lost_entries_.committed(*entry);
     upkeep_.committed(entry->id.index);
     administration_.committed(entry->id);
     if (entry->kind == raft::EntryKind::kConfiguration) {

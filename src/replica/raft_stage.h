@@ -30,6 +30,7 @@
 #include "replica/members/divergence.h"
 #include "replica/members/incarnation_guard.h"
 #include "replica/members/lack_of_room.h"
+#include "replica/members/lost_entries.h"
 #include "replica/members/member_links.h"
 #include "replica/members/store_checks.h"
 #include "replica/members/users_notes.h"
@@ -56,6 +57,8 @@ class RaftStage final : public Stage {
   void attach(LogReader& log_reader) { log_reader_ = &log_reader; }
   // The proposers in the store at the start. Call this before the stage runs.
   void recall(std::span<const storage::Proposer> stored) { incarnations_.check_executed(stored); }
+  // The same for its terms.
+  void recall(TermHistory stored) { lost_entries_.recall(std::move(stored)); }
 
   // Messages. Any thread may post them.
 
@@ -133,6 +136,7 @@ class RaftStage final : public Stage {
     raft::SnapshotMeta snapshot;
     std::vector<storage::Proposer> proposers;
     Completion done;
+    TermHistory terms = {};
   };
   struct NotInstalled {
     std::string why;
@@ -221,6 +225,7 @@ class RaftStage final : public Stage {
   LackOfRoom lack_of_room_;
   MemberLinks links_;
   IncarnationGuard incarnations_;
+  LostEntries lost_entries_{core_, state_, peers_};
   Writes writes_;
   Grace grace_;
   SpaceReports space_;

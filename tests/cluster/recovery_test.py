@@ -196,9 +196,9 @@ class OldCopies(RecoveryCase):
         cluster.wait_refused(node, "a19", b"19")
         self.assertEqual(witness.status()["term"], term, "the old copy has voted")
 
-    def put_snapshot_back(self, cluster):
-        """Leaves 20 writes on the leader alone. Returns it, and the two killed followers: the one
-        whose disk was reverted, and the one that missed the writes."""
+    def put_snapshot_back(self, cluster, first=0):
+        """Leaves the writes from a<first> to a19 on the leader alone. Returns it, and the two
+        killed followers: the one whose disk was reverted, and the one that missed the writes."""
         leader = cluster.wait_leader()
         node, behind = [other for other in cluster.nodes if other is not leader]
         node.pause()
@@ -206,7 +206,8 @@ class OldCopies(RecoveryCase):
         node.resume()
         behind.kill()
         cluster.make_leader(leader)
-        self.put(leader, "a", 20)
+        for i in range(first, 20):
+            self.assertEqual(leader.call("SET", f"a{i}", i), "OK")
         node.kill()
         shutil.rmtree(data_of(node))
         (node.folder / "copy").rename(data_of(node))
@@ -235,6 +236,62 @@ class OldCopies(RecoveryCase):
         self.assertEqual(forced.returncode, 0, forced.stderr)
         keeper.join = None
         self.assertEqual(self.get(keeper.start(), "a19", "b0"), [b"19", None])
+
+    def expect_stop_with_last_write(self, keeper, others):
+        """`keeper` was killed right after it had acknowledged a19, which `others` have lost."""
+        keeper.launch()
+        self.assertEqual(keeper.process.wait(ENDED_SECONDS), 1)
+        self.assertIn("the leader has committed a different entry", keeper.log())
+        harness.wait_until(
+            lambda: any("acknowledged writes may be lost" in node.log() for node in others),
+            "the cluster tells of the loss",
+        )
+        for node in others:
+            node.kill()
+        forced = tool("force-new-cluster", "--data-dir", data_of(keeper), "--yes")
+        self.assertEqual(forced.returncode, 0, forced.stderr)
+        keeper.join = None
+        self.assertEqual(self.get(keeper.start(), "a19", "b0"), [b"19", None])
+
+    def test_no_snapshot_replaces_a_write_that_the_cluster_has_lost(self):
+        cluster = self.cluster(3)
+        keeper, *others = self.put_snapshot_back(cluster, first=19)
+        keeper.kill()
+        for node in others:
+            node.launch()
+        self.put(cluster.wait_leader(among=others), "b", 30)
+        for node in others:
+            node.stop()  # with a checkpoint, so that only a snapshot can update the keeper
+        for node in others:
+            node.launch()
+        cluster.wait_leader(among=others)
+        self.expect_stop_with_last_write(keeper, others)
+
+    def test_a_member_stops_although_the_cluster_has_used_its_term_again(self):
+        cluster = self.cluster(3)
+        behind = cluster.wait_leader()
+        keeper, node = [other for other in cluster.nodes if other is not behind]
+        cluster.wait_caught_up()
+        node.pause()
+        shutil.copytree(data_of(node), node.folder / "copy")
+        node.resume()
+        behind.kill()
+        cluster.make_leader(keeper)
+        self.put(keeper, "a", 20)
+        term = keeper.status()["term"]
+        keeper.kill()
+        node.kill()
+        shutil.rmtree(data_of(node))
+        (node.folder / "copy").rename(data_of(node))
+        others = [node, behind]
+        for each in others:
+            each.launch()
+        leader = cluster.wait_leader(among=others)
+        while leader.status()["term"] < term:
+            leader.transfer()
+            leader = cluster.wait_leader(among=others, other_than=leader)
+        self.put(leader, "b", 30)
+        self.expect_stop_with_last_write(keeper, others)
 
     def test_a_disk_snapshot_stays_refused_when_the_member_that_knew_is_gone(self):
         cluster = self.cluster(3)

@@ -36,6 +36,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_raft_members_with_lost_writes{cluster="a"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumLostWrites, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumLostWrites", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_ready', values: 1x30 0x30}
     alert_rule_test:
       - {alertname: KvorumNotReady, eval_time: 30m, exp_alerts: []}

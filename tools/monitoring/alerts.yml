@@ -27,6 +27,13 @@ groups:
           summary: "Another cluster serves the data of cluster {{ $labels.cluster }} after a takeover"
           description: Clients may write to both. Choose one, and stop the other with RAFT TAKEOVER YIELD.
 
+      - alert: KvorumLostWrites
+        expr: max by (cluster) (kvorum_raft_members_with_lost_writes) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A member has committed writes that cluster {{ $labels.cluster }} has lost"
+          description: A node ran on an old copy of its disk. Keep the data folder of the member that has stopped.
+
       - alert: KvorumNotReady
         expr: kvorum_ready == 0
         for: 5m

@@ -245,6 +245,8 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   raft_metrics(out, node.state, samples.raft);
   out.gauge("raft_rival_clusters", node.peers.rivals().size(),
             "Other clusters that serve the same data after a takeover.");
+  out.gauge("raft_members_with_lost_writes", node.state.members_with_lost_entries.load(),
+            "Members that have committed writes which this node lacks.");
   lag_metrics(out, node, samples);
   storage_metrics(out, node.state, config, samples);
   archive_metrics(out, node);

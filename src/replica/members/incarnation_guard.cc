@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "command/batch.h"
+#include "replica/members/lost_entries.h"
 
 namespace kvorum::replica {
 
@@ -54,12 +55,7 @@ void IncarnationGuard::check_entries(const raft::AppendRequest& append) const {
 void IncarnationGuard::check_history(const raft::AppendRequest& append) const {
   const auto check = [&](raft::EntryId id) {
     if (id.index > append.commit || !core_.contradicts_committed(id)) return;
-    end(fmt::format(
-        "the leader has committed a different entry {} than this node: a member was probably "
-        "started on an old copy of its data folder. This node stops. Keep its data folder, which "
-        "may have acknowledged writes that the cluster has lost. Remove the node from the cluster "
-        "(RAFT REMOVE {}), then start it with a new data folder and --join",
-        id.index, self_));
+    stop_with_lost_entry(peers_, self_, id.index);
   };
   check(append.previous);
   for (const raft::EntryPtr& entry : append.entries) {

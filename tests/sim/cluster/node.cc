@@ -230,6 +230,8 @@ void Node::open_stages() {
       std::make_unique<replica::LogReader>(disk_, "wal", *stages->raft, wakers_[kLog], 3000);
   stages->raft->attach(*stages->log_reader);
   if (!diverged_) stages->raft->recall(applied.proposers);
+  stages->raft->recall(diverged_ ? replica::TermHistory({}, applied.applied, applied.stamp)
+                                 : stages->applier->stored_terms());
   stages->log_writer->attach(*stages->raft, *stages->applier);
   stages->applier->attach(*stages->raft, *stages->log_writer, *stages->snapshotter);
   stages->snapshotter->attach(*stages->raft, *stages->log_writer);
