@@ -195,9 +195,9 @@ void add_consensus(Rows& rows) {
                   "raft.advertise with server.port, unless Redis' options announce another."});
   rows.push_back({"raft.secret", "raft.secret", "", kAtRunTime, secret(FIELD(raft.secret)),
                   "Secret with which the members authenticate each other. Use a long, random text. "
-                  "If it is empty, no node may connect while server.requirepass is set, and only "
-                  "nodes on the same machine may connect while server.protected_mode is on. You "
-                  "can also set it with KVORUM_RAFT_SECRET or KVORUM_RAFT_SECRET_FILE."});
+                  "If it is empty, the members generate a secret. Once clients must log in, give a "
+                  "new member the reply of RAFT SECRET here. You can also set it with "
+                  "KVORUM_RAFT_SECRET or KVORUM_RAFT_SECRET_FILE."});
   rows.push_back({"raft.snapshot_bytes_per_second", "raft.snapshot_bytes_per_second", "", kAtStart,
                   bytes(FIELD(raft.snapshot_bytes_per_second), 0, kTiB),
                   "Maximum rate at which a snapshot is sent to a member. The limit keeps the "

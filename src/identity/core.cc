@@ -68,8 +68,9 @@ void Core::question(Ticket ticket, const Words& words) {
 void Core::change_on_request(const Words& words, const Context::Next& done) {
   const Trust trust = context_.trust;
   if (trust == Trust::kNo) {
-    return done(
-        answer_of(false, "ERR this cluster has users: set raft.secret or tls.peers on all nodes"));
+    return done(answer_of(false,
+                          "ERR this cluster has users: set raft.secret or tls.peers on all nodes, "
+                          "or upgrade all members"));
   }
   if (words[0] != "add") return promises_.answer(words, done);
   if (trust == Trust::kNotKnownYet) {

@@ -241,25 +241,6 @@ Status Node::open_storage() {
   return ok();
 }
 
-// A leader's lease may still rest on what this node promised with a longer election timeout.
-Status Node::begin_promises() {
-  const Result<uint64_t> promised = folder_.promised_ms();
-  if (!promised) return tl::unexpected(promised.error());
-  promised_ms_ = *promised;
-  if (config_.raft.election_timeout_ms <= promised_ms_) return ok();
-  return folder_.note_promise(config_.raft.election_timeout_ms);
-}
-
-// If every promise of an earlier run has ended by now, it can be forgotten. Otherwise it is kept
-// for one more start.
-void Node::end_old_promises() {
-  if (config_.raft.election_timeout_ms >= promised_ms_) return;
-  if (clock_.monotonic() - opened_ <= std::chrono::milliseconds(promised_ms_)) return;
-  if (Status s = folder_.note_promise(config_.raft.election_timeout_ms); !s) {
-    log_warning("{}", s.error().message);
-  }
-}
-
 Status Node::open_peers() {
   const auto restart = [this](std::optional<identity::Identity> next) {
     next_identity_ = std::move(next);
@@ -413,7 +394,7 @@ void Node::settings_changed(const Config& config) {
   publish_settings(config);
   set_log_level(config.log.level);
   raft_->post(stage_options(config));
-  peers_->set_access(access_of(config));
+  peers_->set_access(config);
   peers_->announce(config);
 }
 

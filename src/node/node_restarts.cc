@@ -1,5 +1,5 @@
 // The part of Node that deals with a damaged store, and that has it start again within its process:
-// for a rebuild, or a takeover.
+// for a rebuild, or a takeover. It also keeps the promises of the run before.
 
 #include <algorithm>
 #include <chrono>
@@ -154,6 +154,25 @@ Status Node::note_rebuild() {
       break;
   }
   return ok();
+}
+
+// A leader's lease may still rest on what this node promised with a longer election timeout.
+Status Node::begin_promises() {
+  const Result<uint64_t> promised = folder_.promised_ms();
+  if (!promised) return tl::unexpected(promised.error());
+  promised_ms_ = *promised;
+  if (config_.raft.election_timeout_ms <= promised_ms_) return ok();
+  return folder_.note_promise(config_.raft.election_timeout_ms);
+}
+
+// If every promise of an earlier run has ended by now, it can be forgotten. Otherwise it is kept
+// for one more start.
+void Node::end_old_promises() {
+  if (config_.raft.election_timeout_ms >= promised_ms_) return;
+  if (clock_.monotonic() - opened_ <= std::chrono::milliseconds(promised_ms_)) return;
+  if (Status s = folder_.note_promise(config_.raft.election_timeout_ms); !s) {
+    log_warning("{}", s.error().message);
+  }
 }
 
 }  // namespace kvorum::server

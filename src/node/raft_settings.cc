@@ -23,8 +23,6 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.history_age_max_ms = config.watch.history.max_age_s * 1000;
   options.replaces_redis = config.redis.replaced;
   options.hold_feature_level = config.raft.hold_feature_level;
-  // Without a secret, a learner could belong to anybody.
-  options.promotes_learners = !access_of(config).closed();
   options.disk_stall = std::chrono::milliseconds(config.raft.disk_stall_ms);
   options.check_interval = std::chrono::seconds(config.raft.check_interval_s);
   options.grace = std::chrono::milliseconds(config.services.grace_ms);

@@ -50,7 +50,7 @@ std::optional<Refusal> judge_access(const Access& access, bool same_machine) {
         "clients of this node need a password and it has no peer secret, so its peer port is "
         "closed: set the same raft.secret on all nodes");
   }
-  if (access.secret.empty() && access.protected_mode && !same_machine) {
+  if (access.secret.empty() && !access.admits_anonymous(same_machine)) {
     return refused(
         "this node has no peer secret, so in protected mode it only talks to nodes on its own "
         "machine: give all nodes the same secret, or turn protected mode off if the network is "
@@ -77,6 +77,15 @@ std::vector<std::string> spellings_of(const std::string& secret) {
 
 Refusal wrong_secret() {
   return refused("wrong peer secret: configure the same secret on all nodes");
+}
+
+Refusal no_secret_given(const Access& access) {
+  if (access.is_provisional) {
+    return refused("this node is starting, and needs the peer secret until it is ready: try again");
+  }
+  return refused(
+      "wrong peer secret, because none was given: configure the same secret in raft.secret. If the "
+      "members do not have that option, RAFT SECRET shows the secret that they have generated");
 }
 
 std::optional<Refusal> judge_clear_secret(const std::string& given, const std::string& secret) {
@@ -158,6 +167,10 @@ std::string status_line(std::string_view text) {
 const std::string_view kNotAPeer =
     "this is the port where kvorum nodes talk to each other: clients connect to server.port";
 
+bool is_about_secret(std::string_view refusal) {
+  return refusal.find("peer secret") != std::string_view::npos;
+}
+
 std::vector<std::string> Greeting::words() const {
   return {std::string(kMagic),
           fmt::to_string(version),
@@ -200,13 +213,11 @@ Result<Greeting> decode_greeting(const Frame& frame) {
 // The dialler
 
 DiallerHandshake::DiallerHandshake(const Identity& identity, Purpose purpose, raft::NodeId to,
-                                   uint64_t version)
-    : secret_(identity.access.secret), greeting_{version,
-                                                 purpose,
-                                                 identity.cluster,
-                                                 identity.node,
-                                                 to,
-                                                 version == 1 ? secret_ : random_nonce()} {}
+                                   uint64_t version, bool with_spare_secret)
+    : secret_(with_spare_secret ? identity.access.spare_secret : identity.access.secret),
+      has_spare_secret_(!with_spare_secret && !identity.access.spare_secret.empty()),
+      greeting_{version,       purpose, identity.cluster,
+                identity.node, to,      version == 1 ? secret_ : random_nonce()} {}
 
 DiallerHandshake::DiallerHandshake(const std::string& secret, uint64_t version)
     : DiallerHandshake({raft::kNoNode, std::string(kNoCluster), {secret}}, Purpose::kAsk,
@@ -268,6 +279,7 @@ Refusal DiallerHandshake::refusal_in(const Frame& answer) {
     }
   }
   met_version_1_ = greeting_.version > 1 && !proof_ && why.starts_with(kOnlyVersion1);
+  needs_spare_secret_ = has_spare_secret_ && proof_ && !welcomed_ && is_about_secret(why);
   return {code == "REFUSED" ? "REFUSED" : "ERR", printable(why)};
 }
 
@@ -314,18 +326,25 @@ HandshakeStep AcceptorHandshake::greeted(const Frame& frame, const AcceptorConte
         "share one",
         kProtocolVersion, greeting_.version));
   }
-  if (auto refusal = judge_access(access, context.same_machine)) return std::move(*refusal);
+  // Protected mode does not apply to a dialler that goes on to prove the spare secret.
+  const bool may_use_spare = greeting_.version > 1 && !access.spare_secret.empty();
+  if (auto refusal = judge_access(access, context.same_machine || may_use_spare)) {
+    return std::move(*refusal);
+  }
   if (greeting_.version == 1) {
     if (auto refusal = judge_clear_secret(greeting_.token, access.secret)) {
       return std::move(*refusal);
     }
     knows_secret_ = true;
+    is_anonymous_ = access.secret.empty();
     return welcome_or(judge_node(greeting_, context.identity));
   }
   const std::string nonce = random_nonce();
-  for (const std::string& secret : spellings_of(access.secret)) {
+  for (const std::string& secret :
+       spellings_of(may_use_spare ? access.spare_secret : access.secret)) {
     candidates_.emplace_back(secret, said(greeting_, nonce));
   }
+  anonymous_.emplace("", said(greeting_, nonce));
   proof_.emplace(candidates_.front());
   return status_line(fmt::format("{} {}", kChallenge, nonce));
 }
@@ -334,17 +353,25 @@ HandshakeStep AcceptorHandshake::proven(const Frame& frame, const AcceptorContex
   if (frame.kind != Frame::Kind::kWords || frame.words.size() != 2 || frame.words[0] != kProof) {
     return Refusal{"ERR", "a proof of the peer secret is expected: prove <proof>"};
   }
-  const auto used = std::ranges::find_if(
-      candidates_, [&](const Proof& each) { return each.holds(frame.words[1], about_dialler()); });
-  if (used == candidates_.end()) return wrong_secret();
-  proof_.emplace(*used);
+  const auto holds = [&](const Proof& each) { return each.holds(frame.words[1], about_dialler()); };
+  const Access& access = context.identity.access;
+  is_anonymous_ = holds(*anonymous_);
+  if (is_anonymous_) {
+    if (!access.secret.empty()) return no_secret_given(access);
+    if (auto refusal = judge_access(access, context.same_machine)) return std::move(*refusal);
+    proof_.emplace(*anonymous_);
+  } else {
+    const auto used = std::ranges::find_if(candidates_, holds);
+    if (used == candidates_.end()) return wrong_secret();
+    proof_.emplace(*used);
+  }
   knows_secret_ = true;
   return welcome_or(judge_node(greeting_, context.identity));
 }
 
 bool AcceptorHandshake::wants_member_of_other_cluster(const Identity& identity) const {
-  return knows_secret_ && greeting_.purpose != Purpose::kAsk &&
-         greeting_.cluster != identity.cluster && greeting_.to != raft::kNoNode;
+  return greeting_.purpose != Purpose::kAsk && greeting_.cluster != identity.cluster &&
+         greeting_.to != raft::kNoNode;
 }
 
 std::string AcceptorHandshake::welcome(raft::NodeId node) const {

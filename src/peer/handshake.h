@@ -49,7 +49,7 @@ class DiallerHandshake {
  public:
   // `version` is kProtocolVersion, or 1 for an acceptor that supports no other.
   DiallerHandshake(const Identity& identity, Purpose purpose, raft::NodeId to,
-                   uint64_t version = kProtocolVersion);
+                   uint64_t version = kProtocolVersion, bool with_spare_secret = false);
   // For a question from outside the cluster.
   explicit DiallerHandshake(const std::string& secret, uint64_t version = kProtocolVersion);
 
@@ -60,6 +60,9 @@ class DiallerHandshake {
   // True if the acceptor only supports version 1.
   bool met_version_1() const { return met_version_1_; }
 
+  // True if the acceptor has refused the secret, and this node has a spare one.
+  bool needs_spare_secret() const { return needs_spare_secret_; }
+
   std::string question(const std::vector<std::string>& words) const;
   // Returns the text of the answer, or its error.
   Result<std::string> answer_in(const Frame& frame) const;
@@ -69,10 +72,12 @@ class DiallerHandshake {
   Refusal refusal_in(const Frame& answer);
 
   const std::string secret_;
+  const bool has_spare_secret_;
   const Greeting greeting_;
   std::optional<Proof> proof_;  // set when the acceptor's nonce arrives
   bool welcomed_ = false;
   bool met_version_1_ = false;
+  bool needs_spare_secret_ = false;
 };
 
 // What the acceptor needs to know to judge a frame.
@@ -90,7 +95,9 @@ class AcceptorHandshake {
   const Greeting& greeting() const { return greeting_; }
   // If true, the dialler's identity in the greeting can be trusted.
   bool knows_secret() const { return knows_secret_; }
-  // True if the dialler knows the secret, and expects a member of another cluster at this address.
+  // True if the dialler has given the proof for an empty secret.
+  bool is_anonymous() const { return is_anonymous_; }
+  // True if the dialler says that it expects a member of another cluster at this address.
   bool wants_member_of_other_cluster(const Identity& identity) const;
 
   std::string welcome(raft::NodeId node) const;
@@ -105,9 +112,14 @@ class AcceptorHandshake {
 
   Greeting greeting_;
   std::optional<Proof> proof_;     // set when the acceptor's nonce is sent
-  std::vector<Proof> candidates_;  // one for each spelling of the secret
+  std::vector<Proof> candidates_;  // one for each spelling of the secrets
+  std::optional<Proof> anonymous_;
+  bool is_anonymous_ = false;
   bool knows_secret_ = false;
 };
+
+// Whether the text of a refusal says that the dialler needs another secret.
+bool is_about_secret(std::string_view refusal);
 
 // The answer to input that is not a frame.
 extern const std::string_view kNotAPeer;

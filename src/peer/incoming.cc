@@ -86,10 +86,17 @@ void Incoming::greet(const Frame& frame) {
       frame, {context_.identity, context_.options.oldest_version(), is_on_this_machine()});
   // Notes name only nodes that have proved their identity. Others could claim any number of names.
   if (handshake_.knows_secret()) from_ = handshake_.greeting().from;
+  const bool wants_other = handshake_.wants_member_of_other_cluster(context_.identity);
+  if (wants_other && !handshake_.knows_secret()) {
+    context_.handler.greeted_by_other_cluster(handshake_.greeting(), is_on_this_machine());
+  }
   if (const auto* challenge = std::get_if<std::string>(&step)) {
     connection_->out().append(*challenge);
   } else if (const auto* refusal = std::get_if<Refusal>(&step)) {
-    if (!handshake_.wants_member_of_other_cluster(context_.identity)) return refuse(*refusal);
+    // Members of an open cluster meet this at each start, and then give their spare secret.
+    const bool is_usual = handshake_.is_anonymous() && context_.identity.access.is_provisional;
+    if (is_usual) return end_with(handshake_.refusal(*refusal));
+    if (!wants_other || !handshake_.knows_secret()) return refuse(*refusal);
     refuse(context_.handler.dialled_by_other_cluster(handshake_.greeting(), *refusal));
   } else {
     welcome_if_member();

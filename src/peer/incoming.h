@@ -45,6 +45,9 @@ class Incoming final : public net::ConnectionHandler {
   raft::NodeId from() const { return from_; }
   Purpose purpose() const { return purpose_; }
 
+  // True if it may still send messages or a question, and has given no secret.
+  bool is_anonymous() const { return reads_frames() && handshake_.is_anonymous(); }
+
   // Answers a question.
   void answer(bool ok, const std::string& text);
   // Tells the dialler the reason and closes the connection.

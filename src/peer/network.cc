@@ -219,12 +219,14 @@ void Network::Impl::carry_out(AnswerQuestion& order) {
 void Network::Impl::carry_out(SetAccess& order) {
   context_.identity.access = std::move(order.access);
   for (auto& [id, link] : links_) link.hurry();
-  if (!context_.identity.access.closed()) return;
-  std::erase_if(joined_, [&](const auto& joined) {
-    if (links_.contains(joined.first.first)) return false;
-    joined.second->refuse({"REFUSED", "the peer port was closed to nodes that are not members"});
-    return true;
-  });
+  const Access& access = context_.identity.access;
+  if (access.admits_anonymous(/*same_machine=*/true) || access.is_provisional) return;
+  // A member that has just joined gets the generated secret over the links that it has.
+  for (const auto& [id, incoming] : incoming_) {
+    if (incoming->is_link() && links_.contains(incoming->from())) continue;
+    if (!incoming->is_anonymous() && !(access.closed() && incoming->is_link())) continue;
+    incoming->refuse({"REFUSED", "the peer port was closed to nodes that are not members"});
+  }
 }
 
 // Connections from others

@@ -58,6 +58,9 @@ struct NetworkOptions {
   std::chrono::milliseconds silence_max{5000};
   std::chrono::milliseconds backoff_min{20};
   std::chrono::milliseconds backoff_max{1000};
+  // The limit while nothing listens at a loopback address. A node that starts there with an empty
+  // data folder must hear of its cluster before it serves clients.
+  std::chrono::milliseconds loopback_backoff_max{20};
 };
 
 struct Greeting;
@@ -85,6 +88,8 @@ class Handler {
   virtual Refusal dialled_by_other_cluster(const Greeting& /*greeting*/, Refusal usual) {
     return usual;
   }
+  // The same wish from a node that has proved nothing so far.
+  virtual void greeted_by_other_cluster(const Greeting& /*greeting*/, bool /*same_machine*/) {}
   // `peer`, which is the leader, says that this node is no longer a member.
   virtual void peer_refused_us(raft::NodeId peer, std::string why) = 0;
   // A dialler wants to send a snapshot. The handshake is complete, and the handler now owns the
@@ -118,8 +123,8 @@ class Network final {
   void stop();
   uint16_t port() const;  // the actual port; 0: none
 
-  // Any thread. Replaces Identity::access for new connections. If this closes the port, existing
-  // connections of nodes that are not members are closed.
+  // Any thread. Replaces Identity::access for new connections. If a secret is needed from now on,
+  // connections that were made without one are closed, except for the links of members.
   void post_access(Access access);
   // Any thread. Sets the members to keep links to, except this node itself. Closes other links.
   void post_members(std::vector<raft::Member> members);
@@ -148,6 +153,9 @@ AskResult ask_member(const std::string& address, const std::string& secret,
                      const std::vector<std::string>& words, std::chrono::milliseconds timeout,
                      uint64_t oldest_version = kProtocolVersion,
                      const net::TlsContext* tls = nullptr);
+
+// Whether `host` is spelled as a loopback address.
+bool is_loopback(std::string_view host);
 
 // True if a node answers at `address`, even with a refusal or a demand for TLS. Blocks like
 // ask_member().

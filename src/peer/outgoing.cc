@@ -39,6 +39,10 @@ void give_up_after(int fd, std::chrono::milliseconds silence) {
 
 }  // namespace
 
+bool is_loopback(std::string_view host) {
+  return host.starts_with("127.") || host == "::1" || host == "[::1]" || host == "localhost";
+}
+
 Outgoing::Outgoing(NetworkContext& context, raft::NodeId peer, Purpose purpose,
                    std::function<void()> on_change)
     : context_(context),
@@ -116,7 +120,11 @@ void Outgoing::dial() {
 void Outgoing::connected(Result<net::Fd> socket) {
   if (!socket) {
     warn(fmt::format("can't reach node {}: {}", peer_, socket.error().message));
-    return give_up();
+    give_up();
+    if (purpose_ == Purpose::kLink && is_loopback(net::without_port(address_))) {
+      retry_.once(context_.options.loopback_backoff_max);
+    }
+    return;
   }
   give_up_after(socket->get(), context_.options.silence_max);
   answers_.emplace(kGreetingLimits);
@@ -125,7 +133,8 @@ void Outgoing::connected(Result<net::Fd> socket) {
       *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds});
   // Start with the current version next time, because the peer may have been upgraded.
   handshake_.emplace(context_.identity, purpose_, peer_,
-                     std::exchange(next_version_, kProtocolVersion));
+                     std::exchange(next_version_, kProtocolVersion),
+                     std::exchange(next_with_spare_secret_, false));
   connection_->out().append(handshake_->greeting());
   deadline_.once(context_.options.greeting_timeout);
 }
@@ -192,6 +201,11 @@ void Outgoing::refused(const Refusal& refusal) {
   if (handshake_->met_version_1() && context_.options.oldest_version() == 1) {
     disconnect();
     next_version_ = 1;
+    return retry_.once(std::chrono::milliseconds(0));
+  }
+  if (handshake_->needs_spare_secret()) {
+    disconnect();
+    next_with_spare_secret_ = true;
     return retry_.once(std::chrono::milliseconds(0));
   }
   warn(fmt::format("node {} at {} refuses this node: {}", peer_, address_, refusal.why));

@@ -68,6 +68,7 @@ class Outgoing final : public net::ConnectionHandler {
   std::optional<FrameReader> answers_;
   std::optional<DiallerHandshake> handshake_;
   uint64_t next_version_ = kProtocolVersion;  // for the next handshake
+  bool next_with_spare_secret_ = false;
   bool up_ = false;
   Monotonic up_since_{0};
   // Consecutive attempts that failed or led only to a short-lived connection.

@@ -155,7 +155,6 @@ void RaftStage::handle(RaftStageOptions& message) {
 void RaftStage::set_options() {
   disk_handover_.set_stall_time(options_.disk_stall);
   administration_.hold_feature_level(options_.hold_feature_level);
-  administration_.promote_learners(options_.promotes_learners);
   administration_.set_check_interval(ticks_.of(options_.check_interval));
 }
 

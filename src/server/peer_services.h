@@ -9,10 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "config/config.h"
+#include "base/result.h"
 #include "identity/lineage.h"
 #include "identity/takeover_request.h"
-#include "peer/access.h"
 #include "peer/messages.h"
 #include "raft/types.h"
 #include "replica/members/administration.h"
@@ -51,12 +50,10 @@ class PeerServices {
   virtual identity::Lineage lineage() const = 0;
   // The ids of the clusters that serve the same data until an operator decides.
   virtual std::vector<std::string> rivals() const = 0;
+  // The peer secret that the cluster has generated, or an error reply.
+  virtual Result<std::string> generated_secret() const { return fail("ERR there is no peer port"); }
+  // Whether the peer port admits nobody, because clients need a password and there is no secret.
+  virtual bool is_closed() const { return false; }
 };
-
-// Who may connect to the peer port.
-inline peer::Access access_of(const Config& config) {
-  return {verbatim_secret(config, "raft.secret", config.raft.secret), config.server.protected_mode,
-          !config.server.requirepass.empty()};
-}
 
 }  // namespace kvorum::server

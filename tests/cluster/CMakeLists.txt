@@ -135,6 +135,7 @@ kvorum_process_test(cluster.settings_random SCRIPT settings/random_test.py SECON
   LABELS cluster long)
 kvorum_process_test(cluster.settings_random_long SCRIPT settings/random_test.py SECONDS 300
   TIMEOUT 1800 LABELS cluster release ENVIRONMENT KVORUM_STEPS=500)
+kvorum_process_test(cluster.peer_secret SCRIPT peer_secret_test.py SECONDS 10 LABELS cluster long)
 kvorum_process_test(cluster.key_choice SCRIPT key_choice_test.py SECONDS 8 LABELS cluster long)
 kvorum_process_test(cluster.waiting_order SCRIPT waiting_order_test.py SECONDS 8
   LABELS cluster long)

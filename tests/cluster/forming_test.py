@@ -2,13 +2,14 @@
 """Clusters that form and heal without an operator: one list for all members, lost disks, new
 addresses. And what protects a cluster whose first node has no list."""
 
+import contextlib
 import shutil
 import subprocess
 import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import REMOVED_STATUS, Cluster
-from tests.cluster.peer import Peer, Refused
+from tests.cluster.peer import Peer, Refused, admits
 
 SECRET = "a secret that all members of the cluster share"
 
@@ -180,11 +181,20 @@ class FirstNodeWithoutAList(FormingCase):
         self.start(first)
         self.wait_whole(cluster)
 
-    def test_it_also_stops_without_a_secret(self):
+    def test_it_also_serves_nothing_without_a_secret(self):
         cluster = self.cluster(3)
         first = self.lose_disk(cluster)
-        first.launch()
-        self.assertEqual(cluster.wait_removed(first), REMOVED_STATUS)
+        for options in [], [], ["--requirepass", "pw"]:
+            if options:
+                cluster.wait_leader().call("CONFIG", "SET", "requirepass", "pw")
+            first.extra = options
+            first.launch()
+            while first.running():
+                with contextlib.suppress(OSError):
+                    with harness.Client(first.port, timeout=10) as client:
+                        self.fail(client.pipeline([("SET", "lock", "taken again", "NX")]))
+            self.assertEqual(first.process.returncode, REMOVED_STATUS)
+            first.wipe()
 
     def test_all_voters_of_a_second_cluster_stop(self):
         cluster = self.formed()
@@ -206,8 +216,9 @@ class FirstNodeWithoutAList(FormingCase):
         node = self.cluster(1, "--raft.secret", SECRET).nodes[0]
         younger = self.cluster(1).nodes[0].status()["cluster"]
         with_users = self.cluster(1).nodes[0]
+        generated = with_users.call("RAFT", "SECRET").decode()
         with_users.call("ACL", "SETUSER", "default", "-@write")
-        self.logs(with_users, "no node may join")
+        harness.wait_until(lambda: not admits(with_users, ""), "it needs its secret")
         for target, secret, name in (
             (node, "", "f" * 32),
             (node, "a guess", "f" * 32),
@@ -217,7 +228,7 @@ class FirstNodeWithoutAList(FormingCase):
             with self.assertRaises(Refused):
                 Peer(target.peer_port, secret, "link", name, 17, 23)
             # The peers' thread answers this after it has dealt with the refusal.
-            with Peer(target.peer_port, SECRET if target is node else "") as peer:
+            with Peer(target.peer_port, SECRET if target is node else generated) as peer:
                 peer.ask("cluster")
             self.assertEqual(target.call("PING"), "PONG")
             self.assertFalse((target.folder / "data/stopped").exists())

@@ -8,6 +8,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import STEADY, WAIT_SECONDS, Cluster
+from tests.cluster.peer import admits
 from tests.cluster.transfers import begin_transfer, fill
 from tests.dns import lookups
 
@@ -136,7 +137,7 @@ class Joining(unittest.TestCase):
     def test_it_lets_no_stranger_join(self):
         node = self.begin_join()
         self.admin.call("ACL", "SETUSER", "default", "-@read")
-        harness.wait_until(lambda: "no node may join" in self.leader.log(), "the leader warns")
+        harness.wait_until(lambda: not admits(self.leader, ""), "the leader needs the secret")
         stranger = self.cluster.add_node()
         stranger.join = node
         stranger.launch()

@@ -48,5 +48,14 @@ class Peer(harness.Client):
         return text
 
 
+def admits(node, secret):
+    """Whether the peer port of a node of `nodes.Cluster` accepts this secret."""
+    try:
+        with Peer(node.peer_port, secret):
+            return True
+    except Refused:
+        return False
+
+
 def mac(key, *words):
     return hmac.new(key, harness.encode(*words), hashlib.sha256).digest()

@@ -5,6 +5,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
+from tests.cluster.peer import admits
 
 OPTIONS = [*SMALL, "--server.request-timeout-ms", "30000"]
 TRESPASS = "redis.call('incr', 'mine') redis.pcall('incr', 'other')"
@@ -38,9 +39,9 @@ class Users(unittest.TestCase):
         stranger = self.cluster.add_node()
         admin.call("ACL", "SETUSER", "default", "-@read")
         for node in self.cluster.up():
-            harness.wait_until(lambda: "no node may join" in node.log(), "it warns")
+            harness.wait_until(lambda: not admits(node, ""), "its peer port needs the secret")
         stranger.launch()
-        harness.wait_until(lambda: "this cluster has users" in stranger.log(), "it is refused")
+        harness.wait_until(lambda: "none was given" in stranger.log(), "it is refused")
 
     def test_a_node_that_missed_the_password_lets_no_stranger_write(self):
         late = self.cluster.follower()

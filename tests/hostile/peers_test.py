@@ -66,56 +66,36 @@ class Peers(unittest.TestCase):
         self.addCleanup(cluster.close)
         return cluster
 
-    def test_a_password_closes_the_peer_port_until_there_is_a_secret(self):
+    def test_with_a_password_only_a_node_with_the_secret_joins(self):
         server = self.server("--requirepass", "pw").start()
-        self.assertIn("the peer port is closed", whole_log(server))
-        with self.assertRaisesRegex(Refused, "its peer port is closed"):
+        with self.assertRaisesRegex(Refused, "none was given"):
             Peer(server.port + 1000)
         stranger = self.server("--join", peer_address(server))
         stranger.launch()
         with server.client() as client:
             client.call("AUTH", "pw")
-            client.call("SET", "key", "value")
             harness.wait_until(
-                lambda: "its peer port is closed" in whole_log(stranger), "the stranger is refused"
+                lambda: "none was given" in whole_log(stranger), "the stranger is refused"
             )
             self.assertEqual(len(client.call("RAFT", "MEMBERS")), 1)
-            self.assertIn(b"raft_peer_port_closed:1\r\n", client.call("INFO", "raft"))
-            client.call("CONFIG", "SET", "raft.secret", SECRET)
             self.assertIn(b"raft_peer_port_closed:0\r\n", client.call("INFO", "raft"))
-            member = self.server("--join", peer_address(server), "--raft.secret", SECRET).start()
+            secret = client.call("RAFT", "SECRET").decode()
+            member = self.server("--join", peer_address(server), "--raft.secret", secret).start()
             harness.wait_until(
                 lambda: len(client.call("RAFT", "MEMBERS")) == 2, "whoever has the secret joins"
             )
             self.assertIsNone(member.process.poll())
 
-    def test_a_cluster_without_a_secret_survives_its_password(self):
+    def test_a_member_with_a_password_that_has_lost_the_secret_says_so(self):
         cluster = self.cluster(3)
-        cluster.wait_leader().call("SET", "key", "value")
-
-        def call(node, *command):
-            with node.client() as client:
-                client.call("AUTH", "pw")
-                return client.call(*command)
-
-        for node in cluster.nodes:
-            node.call("CONFIG", "SET", "requirepass", "pw")
-            self.assertIn("the peer port is closed", whole_log(node))
-        self.assertEqual(call(cluster.nodes[0], "SET", "key", "new"), "OK")
-        # Restart one node, as during an upgrade. It must be cut off and say why.
-        node = cluster.nodes[2]
+        node = cluster.follower()
         node.kill()
-        before = len(whole_log(node))
+        (node.folder / "data/secret").unlink(missing_ok=True)
         node.extra += ["--requirepass", "pw"]
         node.launch()
-        harness.wait_until(lambda: "CONFIG SET raft.secret" in whole_log(node)[before:], "advice")
-        self.assertEqual(call(cluster.nodes[0], "SET", "key", "newer"), "OK")
-        harness.wait_until(node.ready, "it answers")
-        for each in cluster.nodes:
-            call(each, "CONFIG", "SET", "raft.secret", SECRET)
-        harness.wait_until(
-            lambda: call(node, "GET", "key") == b"newer", "it is a member again"
-        )
+        harness.wait_until(lambda: "RAFT SECRET shows" in whole_log(node), "advice")
+        with self.assertRaisesRegex(Refused, "its peer port is closed"):
+            Peer(node.peer_port)
 
     def test_forged_messages_end_nobody(self):
         cluster = self.cluster(3)

@@ -76,9 +76,9 @@ std::optional<in_addr> other_address() {
   return found;
 }
 
-// The first line that 127.0.0.1:port replies to `request` if it is sent from the address `from`.
-std::string answer_from_elsewhere(in_addr from, uint16_t port, std::string_view request) {
-  const net::Fd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+// A connection from the address `from` to 127.0.0.1:port.
+net::Fd connect_from_elsewhere(in_addr from, uint16_t port) {
+  net::Fd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in own{};
   own.sin_family = AF_INET;
   own.sin_addr = from;
@@ -88,12 +88,17 @@ std::string answer_from_elsewhere(in_addr from, uint16_t port, std::string_view 
   node.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   node.sin_port = htons(port);
   EXPECT_EQ(connect(fd.get(), reinterpret_cast<sockaddr*>(&node), sizeof(node)), 0);
+  return fd;
+}
+
+// The first line of the reply to `request`.
+std::string answer_on(const net::Fd& fd, std::string_view request) {
   EXPECT_EQ(send(fd.get(), request.data(), request.size(), MSG_NOSIGNAL),
             static_cast<ssize_t>(request.size()));
   std::string line;
   char byte = 0;
-  while (recv(fd.get(), &byte, 1, 0) == 1 && byte != '\r') line.push_back(byte);
-  return line;
+  while (recv(fd.get(), &byte, 1, 0) == 1 && byte != '\n') line.push_back(byte);
+  return line.substr(0, line.find('\r'));
 }
 
 void rdb_format(Running& node) {
@@ -112,23 +117,28 @@ void protected_mode(Running& node) {
   const std::string members = node.client.text("RAFT", "MEMBERS");
   const size_t address = members.find("127.0.0.1:") + std::string_view("127.0.0.1:").size();
   const auto peer_port = static_cast<uint16_t>(std::stoul(members.substr(address)));
-  const std::string greeting = peer::DiallerHandshake("").greeting();
   auto ask_client_port = [&] {
-    return answer_from_elsewhere(*elsewhere, node.harness.port(), "PING\r\n");
+    return answer_on(connect_from_elsewhere(*elsewhere, node.harness.port()), "PING\r\n");
   };
-  auto ask_peer_port = [&] { return answer_from_elsewhere(*elsewhere, peer_port, greeting); };
+  auto ask_peer_port = [&](const std::string& secret = "") {
+    const net::Fd fd = connect_from_elsewhere(*elsewhere, peer_port);
+    peer::DiallerHandshake handshake(secret);
+    const std::string challenge = answer_on(fd, handshake.greeting()).substr(1);
+    return answer_on(
+        fd, std::get<std::string>(handshake.take({peer::Frame::Kind::kStatus, {challenge}})));
+  };
+  EXPECT_THAT(ask_peer_port(node.client.run("RAFT", "SECRET").text), StartsWith("+OK "));
   EXPECT_THAT(ask_client_port(), StartsWith("-DENIED "));
   EXPECT_THAT(ask_peer_port(), StartsWith("-REFUSED "));
   node.set("protected-mode", "no");
   EXPECT_EQ(ask_client_port(), "+PONG");
-  EXPECT_TRUE(eventually([&] { return ask_peer_port().starts_with("+PROVE "); }));
+  EXPECT_TRUE(eventually([&] { return ask_peer_port().starts_with("+OK "); }));
   node.set("protected-mode", "yes");
   EXPECT_THAT(ask_client_port(), StartsWith("-DENIED "));
   EXPECT_TRUE(eventually([&] { return ask_peer_port().starts_with("-REFUSED "); }));
 }
 
-// Without a secret, peers could not prove anything, so the port is closed as soon as clients need a
-// password.
+// Without the option, the generated secret is needed as soon as clients need a password.
 void peer_secret(Running& node) {
   const std::string members = node.client.text("RAFT", "MEMBERS");
   const size_t address = members.find("127.0.0.1:");

@@ -256,22 +256,6 @@ TEST_F(GrowingTest, TwoLearnersBecomeVotersInOneStep) {
   EXPECT_THAT(core.configuration().learners, IsEmpty());
 }
 
-// For a cluster that can't verify who its learners are.
-TEST_F(GrowingTest, LearnersStayLearnersUntilAnOperatorPromotesThem) {
-  administration.promote_learners(false);
-  settle();
-  add_learners(2, 3);
-  pass(50);
-  EXPECT_EQ(core.configuration().voters.size(), 1u);
-  answers.clear();
-  begin({"members"});
-  pass(1);
-  EXPECT_THAT(answers, ElementsAre(HasSubstr("an operator decides: RAFT PROMOTE 2")));
-  begin({"promote", "2"});
-  pass(50);
-  EXPECT_EQ(core.configuration().voters.size(), 2u);
-}
-
 TEST_F(GrowingTest, AnOperatorMayPromoteOneAlone) {
   settle();
   add_learners(2, 2);

@@ -32,7 +32,7 @@ class Readiness : public ::testing::Test {
   std::string ready(const raft::Configuration& newest, const raft::Configuration& committed) const {
     std::string ids;
     for (uint64_t id = 1; id <= 9; ++id) {
-      if (has_taken_its_place(raft::NodeId(id), newest, committed, promotes_, absent_)) {
+      if (has_taken_its_place(raft::NodeId(id), newest, committed, absent_)) {
         ids += std::to_string(id);
       }
     }
@@ -50,7 +50,6 @@ class Readiness : public ::testing::Test {
   }
 
   uint64_t predecessor_ = 4;
-  bool promotes_ = true;
   std::vector<raft::NodeId> absent_;
 };
 
@@ -74,12 +73,6 @@ TEST_F(Readiness, LearnersWaitForTheVotesThatAreDue) {
   expect_during("vlll", "vvvl", "14");
 }
 
-TEST_F(Readiness, NoVoteIsDueIfAnOperatorDecides) {
-  promotes_ = false;
-  EXPECT_EQ(ready("vll"), "123");
-  EXPECT_EQ(ready(members("vvl"), members("vll")), "13");
-}
-
 TEST_F(Readiness, ALearnerDoesNotWaitForAnAbsentPartner) {
   absent_ = {raft::NodeId(2)};
   EXPECT_EQ(ready("vll"), "13");
@@ -93,8 +86,6 @@ TEST_F(Readiness, ASuccessorWaitsUntilItsPredecessorIsGone) {
   EXPECT_EQ(ready("vrrl"), "12");
   expect_during("vvvl", "vv-v", "12");
   EXPECT_EQ(ready("vv-v"), "124");
-  promotes_ = false;
-  EXPECT_EQ(ready("vvvl"), "123");
 }
 
 TEST_F(Readiness, ASuccessorIsNoPartner) {

@@ -128,6 +128,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",
     "src/node/peers/identity_host.": "a handshake needs the core's decision at once",
+    "src/node/peers/peer_access.": "a new password closes the peer port without waiting for a disk",
     "src/node/peers/find_cluster.cc": "an empty node answers questions while it waits for its own",
     "src/server/failed_logins.h": "all client loops share one limit, and must know at once",
     "src/server/failed_logins.cc": "all client loops share one limit, and must know at once",

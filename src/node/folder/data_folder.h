@@ -25,6 +25,7 @@ namespace kvorum::server {
 //   <data>/follows    checked lines, if any: the takeover that the node has promised to follow
 //   <data>/run        checked lines: the number of the node's incarnation, and its series
 //   <data>/session    the same number in the format of older versions, to make a downgrade possible
+//   <data>/secret     checked lines, if any: node/peers/generated_secret.h
 //   <data>/committed  only on a member of a cluster: commit_note.h
 //   <data>/audit-position   how far the audit log is complete: node/audit/audit_writer.cc
 //   <data>/diverged   text, only while the state must be replaced: how it differs from the others'

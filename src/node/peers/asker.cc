@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "peer/handshake.h"
+
 namespace kvorum::server {
 
 namespace {
@@ -36,10 +38,16 @@ identity::Answer Asker::ask(const identity::Ask& question) const {
   if (access->closed()) {
     return identity::answer_of(false, fmt::format("{}. To open it, {}", kWhyClosed, kHowToOpen));
   }
-  return peer::ask_member(question.address, access->secret, question.words, kAskTimeout,
-                          question.of_member ? oldest_version() : peer::kProtocolVersion,
-                          certificates_.for_peers().get())
-      .map_error(identity::classify_failure);
+  const auto ask_with = [&](const std::string& secret) {
+    return peer::ask_member(question.address, secret, question.words, kAskTimeout,
+                            question.of_member ? oldest_version() : peer::kProtocolVersion,
+                            certificates_.for_peers().get());
+  };
+  peer::AskResult answer = ask_with(access->secret);
+  if (!answer && !access->spare_secret.empty() && peer::is_about_secret(answer.error().message)) {
+    answer = ask_with(access->spare_secret);
+  }
+  return std::move(answer).map_error(identity::classify_failure);
 }
 
 }  // namespace kvorum::server

@@ -17,11 +17,10 @@
 namespace kvorum::server {
 
 inline constexpr std::string_view kWhyClosed =
-    "clients need a password and raft.secret is empty, so the peer port is closed: whoever reaches "
-    "it could read and write everything without the password";
+    "clients need a password and this node lacks the cluster's secret, so the peer port is closed";
 inline constexpr std::string_view kHowToOpen =
-    "give all members the same long random secret, with CONFIG SET raft.secret and CONFIG REWRITE "
-    "on each of them, or in their configuration";
+    "set raft.secret to what RAFT SECRET shows on a member, or to the same long random text on all "
+    "nodes";
 
 inline bool has_peer_credentials(const Config& config) {
   return !config.raft.secret.empty() || config.tls.peers;

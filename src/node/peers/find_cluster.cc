@@ -12,6 +12,7 @@
 #include "node/folder/data_folder.h"
 #include "node/peers/asker.h"
 #include "node/peers/own_address.h"
+#include "node/peers/peer_access.h"
 #include "node/process.h"
 #include "node/raft_settings.h"
 #include "peer/network.h"
@@ -135,7 +136,8 @@ EmptyNode::Found EmptyNode::run(const GoOnWaiting& go_on) {
 
 Result<std::optional<std::string>> find_cluster(const Config& config, const GoOnWaiting& go_on) {
   if (access_of(config).closed()) {
-    return fail("can't join the cluster at {}: {}. {}", config.raft.join, kWhyClosed, kHowToOpen);
+    return fail("can't join the cluster at {}: {}. To join, {}", config.raft.join, kWhyClosed,
+                kHowToOpen);
   }
   if (config.raft.join.empty()) {
     return fail("a replica can't found a cluster: list the members in raft.join");

@@ -180,14 +180,18 @@ void IdentityHost::carry_out(identity::Restart& restart) const {
   parts_.endings.restart(std::move(restart.identity));
 }
 
+void IdentityHost::carry_out(identity::Save& save) {
+  post_file_work([this, save = std::move(save)] {
+    const Status saved = replace_file(path_of(folder_, save.file), save.text);
+    post_outcome(save.ticket,
+                 identity::answer_of(saved.has_value(), saved ? "" : saved.error().message));
+  });
+}
+
 bool IdentityHost::Files::drain() {
-  std::vector<identity::Save> due;
-  if (!saves.drain(due)) return false;
-  for (const identity::Save& save : due) {
-    const Status saved = replace_file(path_of(host_.folder_, save.file), save.text);
-    host_.post_outcome(save.ticket,
-                       identity::answer_of(saved.has_value(), saved ? "" : saved.error().message));
-  }
+  std::vector<std::function<void()>> due;
+  if (!work.drain(due)) return false;
+  for (const std::function<void()>& each : due) each();
   return true;
 }
 

@@ -61,6 +61,8 @@ class IdentityHost final : private Stage {
   }
   // These run later, with fresh facts.
   void post(Input input) { mailbox_.post(std::move(input)); }
+  // Runs `work` on the thread that writes the files.
+  void post_file_work(std::function<void()> work) { files_.work.post(std::move(work)); }
   void post_question(identity::Words words, replica::AdminDone answer);
   void post_add(std::string address, replica::AdminDone done);
   void post_takeover(identity::TakeoverRequest request, TakeoverDone done);
@@ -78,14 +80,11 @@ class IdentityHost final : private Stage {
 
   class Files final : public Stage {
    public:
-    explicit Files(IdentityHost& host) : host_(host) { thread.host(*this); }
+    Files() { thread.host(*this); }
     bool drain() override;
 
     StageThread thread{"identity-files"};
-    Mailbox<identity::Save> saves{kUnboundedMailbox, thread.waker()};
-
-   private:
-    IdentityHost& host_;
+    Mailbox<std::function<void()>> work{kUnboundedMailbox, thread.waker()};
   };
 
   bool drain() override;
@@ -99,7 +98,7 @@ class IdentityHost final : private Stage {
   void handle(identity::Action& action);
   void carry_out(identity::Ask& ask);
   void carry_out(identity::Change& change);
-  void carry_out(identity::Save& save) { files_.saves.post(std::move(save)); }
+  void carry_out(identity::Save& save);
   void carry_out(identity::Reply& reply);
   void carry_out(identity::Report& report);
   static void carry_out(identity::Begin& begin);
@@ -118,7 +117,7 @@ class IdentityHost final : private Stage {
   StageThread thread_{"identity"};
   // A few tasks for each client and each connection that waits.
   Mailbox<Task> mailbox_{kUnboundedMailbox, thread_.waker()};
-  Files files_{*this};
+  Files files_;
   // Only the thread uses the rest.
   identity::Ticket last_ticket_ = 0;
   std::map<identity::Ticket, replica::AdminDone> replies_;

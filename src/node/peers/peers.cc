@@ -24,11 +24,14 @@ constexpr std::chrono::milliseconds kConfirmedFor{100};
 
 }  // namespace
 
-Peers::Peers(const Config& config, const replica::NodeState& state,
+Peers::Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
              const Certificates& certificates)
     : state_(state),
       certificates_(certificates),
-      asker_(access_of(config), certificates),
+      access_({access_of(config), read_kept_secret(folder.path(), folder.node()), config.tls.peers},
+              [this](const peer::Access& access) { access_changed(access); }),
+      secret_(access_.facts().generated, secret_host(folder)),
+      asker_(access_.facts().access(), certificates),
       members_(std::make_shared<const Members>()) {}
 
 Peers::~Peers() {
@@ -38,9 +41,9 @@ Peers::~Peers() {
 Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolder& folder,
                                            replica::NodeState& state,
                                            const Certificates& certificates, Endings endings) {
-  std::unique_ptr<Peers> peers(new Peers(config, state, certificates));
+  std::unique_ptr<Peers> peers(new Peers(config, folder, state, certificates));
   const std::vector<std::string> listed = listed_addresses(config);
-  const peer::Identity identity{folder.node(), folder.cluster(), access_of(config),
+  const peer::Identity identity{folder.node(), folder.cluster(), *peers->asker_.access(),
                                 [&certificates] { return certificates.for_peers(); }};
   const auto oldest_version = [raw = peers.get()] { return raw->asker_.oldest_version(); };
   peer::NetworkOptions options;
@@ -57,6 +60,9 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   }
   if (!network) return tl::unexpected(network.error());
   peers->network_ = std::move(*network);
+  if (folder.is_new() && listed.empty() && peers->network_->port() != 0) {
+    peers->first_calls_.await(config);
+  }
   peers->self_ = advertised_member(config, folder.node(), peers->network_->port());
   peers->client_host_ = usual_client_host(config, peers->network_->port());
   peers->client_address_.store(std::make_shared<const std::string>(peers->self_.client_address));
@@ -93,12 +99,20 @@ void Peers::attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter) 
 }
 
 void Peers::start() {
+  begin_access();
   if (!identity_->start(*raft_)) return;
   // The log of such a node is not stored, so no member may hear of it.
   if (state_.read_only.load()) return;
   if (asker_.access()->closed()) explain_closed_port();
   large_messages_->start();
+  first_calls_.accepting();
   network_->start();
+}
+
+void Peers::post_look() {
+  identity_->post(&identity::Core::look);
+  if (users_known_.load()) note_users_known();
+  look_after_secret();
 }
 
 void Peers::stop() {
@@ -131,54 +145,11 @@ std::vector<raft::NodeId> Peers::reached_members(Audience audience) const {
   return reached;
 }
 
-void Peers::set_access(peer::Access access) {
-  const bool closes = access.closed() && !asker_.access()->closed();
-  asker_.set_access(access);
-  sender_->set_access(access);
-  network_->post_access(std::move(access));
-  if (closes) explain_closed_port();
-}
-
 void Peers::announce(const Config& config) {
   const std::string address = client_address_of(config, client_host_);
   if (address == client_address()) return;
   client_address_.store(std::make_shared<const std::string>(address));
   identity_->post([address](identity::Core& core) { core.set_client_address(address); });
-}
-
-// A single node works without a peer port. Members of a cluster cannot connect again, and may lose
-// their majority.
-void Peers::explain_closed_port() const {
-  const size_t count = members()->size();
-  if (count <= 1) return log_info("{}. To let nodes join, {}", kWhyClosed, kHowToOpen);
-  log_error(
-      "{}. The other {} members can't connect to this one, nor it to them; links that stand stay "
-      "until they break. No data are lost, but writes need a majority. To end this, {}",
-      kWhyClosed, count - 1, kHowToOpen);
-}
-
-bool Peers::trusts_strangers() const {
-  const auto access = asker_.access();
-  return access->secret.empty() && !access->closed() && certificates_.for_peers() == nullptr;
-}
-
-// The peer port must not let a stranger do what the client port does not.
-identity::Trust Peers::trust() const {
-  // A member that joined now would serve a part of the data.
-  if (state_.loading.prepares()) return identity::Trust::kNotKnownYet;
-  if (!trusts_strangers()) return identity::Trust::kYes;
-  const bool known = users_known_.load();
-  if (users_required_.load()) return identity::Trust::kNo;
-  return known ? identity::Trust::kYes : identity::Trust::kNotKnownYet;
-}
-
-// The port stays open for members. Without them, nobody could change the users back.
-void Peers::set_users_required(bool required) {
-  if (users_required_.exchange(required) || !required || !trusts_strangers()) return;
-  if (network_->port() == 0) return;
-  log_warning(
-      "clients need a user, but members need no secret: no node may join, and a program that "
-      "reaches the peer port can pose as a member. Set raft.secret or tls.peers on all nodes");
 }
 
 void Peers::forbid_restart(const std::string& why) {
@@ -254,6 +225,12 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
   if (!is_member) {
     identity_->tell([from](identity::Core& core) { core.heard_from_stranger(from); });
   }
+  if (auto* note = std::get_if<peer::Request>(&message);
+      note != nullptr && note->id == 0 && GeneratedSecret::carries(note->words)) {
+    return identity_->post_file_work([this, from, words = std::move(note->words)] {
+      secret_.heard(from, words, raft::Term(state_.term.load()));
+    });
+  }
   if (LoopChannel::carries(message)) {
     // A member that this node does not know yet may publish, but ask nothing.
     const auto* typed = std::get_if<peer::LoopMessage>(&message);
@@ -270,6 +247,8 @@ void Peers::peer_linked(raft::NodeId peer) {
   snapshot_turns_.forget_failures(peer);
   identity_->tell([peer](identity::Core& core) { core.set_linked(peer, true); });
   raft_->post(replica::RaftStage::Linked{peer});
+  identity_->post_file_work([this, peer] { secret_.linked(peer); });
+  look_after_secret();
 }
 
 void Peers::peer_unlinked(raft::NodeId peer) {

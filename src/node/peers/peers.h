@@ -15,8 +15,11 @@
 #include "config/config.h"
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
+#include "node/peers/first_calls.h"
+#include "node/peers/generated_secret.h"
 #include "node/peers/identity_host.h"
 #include "node/peers/large_messages.h"
+#include "node/peers/peer_access.h"
 #include "node/peers/snapshot_turns.h"
 #include "peer/network.h"
 #include "peer/snapshot_receiver.h"
@@ -40,12 +43,14 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   const raft::Member& self() const { return self_; }
   // Any thread. Where clients reach it now; empty without a TCP port.
   std::string client_address() const { return *client_address_.load(); }
-  // Any thread. See identity::Core.
-  bool holds_back() const { return identity_->read(std::mem_fn(&identity::Core::holds_back)); }
+  // Any thread. See FirstCalls and identity::Core.
+  bool holds_back() const {
+    return first_calls_.is_waiting() || identity_->read(std::mem_fn(&identity::Core::holds_back));
+  }
 
   void attach(replica::RaftStage& raft, replica::Snapshotter& snapshotter);
   // Call this if an option has changed that decides who may connect. One thread at a time.
-  void set_access(peer::Access access);
+  void set_access(const Config& config);
   // Follows the options that announce an address for clients. One thread at a time.
   void announce(const Config& config);
   // Sets what PeerGateway's functions of the same names do, on any thread. Call this before
@@ -62,7 +67,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   // No more messages arrive after it returns. Call this before the raft stage ends.
   void stop();
   // Call this regularly.
-  void post_look() { identity_->post(&identity::Core::look); }
+  void post_look();
 
   std::shared_ptr<const std::vector<raft::Member>> members() const override {
     return members_.load();
@@ -70,7 +75,9 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   bool reaches(raft::NodeId member) const override;
   std::vector<raft::NodeId> reached_members(Audience audience) const override;
   void set_users_required(bool required) override;
-  void note_users_known() override { users_known_.store(true); }
+  void note_users_known() override;
+  Result<std::string> generated_secret() const override;
+  bool is_closed() const override { return asker_.access()->closed(); }
   void send_later(raft::NodeId to, peer::Message message) override {
     network_->post_send_later(to, std::move(message));
   }
@@ -100,7 +107,8 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
  private:
   using Members = std::vector<raft::Member>;
 
-  Peers(const Config& config, const replica::NodeState& state, const Certificates& certificates);
+  Peers(const Config& config, const DataFolder& folder, const replica::NodeState& state,
+        const Certificates& certificates);
 
   void peer_message(raft::NodeId from, peer::Message message) override;
   void peer_sends_much() override { raft_->post(replica::RaftStage::Receiving{}); }
@@ -109,6 +117,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void peer_refused_us(raft::NodeId, std::string why) override;
   peer::Refusal dialled_by_other_cluster(const peer::Greeting& greeting,
                                          peer::Refusal usual) override;
+  void greeted_by_other_cluster(const peer::Greeting& greeting, bool same_machine) override;
   void snapshot_stream(raft::NodeId from, net::Socket socket, std::string already_read) override;
   void outsider_request(std::vector<std::string> words,
                         std::function<void(bool ok, std::string text)> answer) override;
@@ -119,6 +128,11 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   Status install(replica::Snapshot snapshot);
   void end_snapshot(raft::NodeId member, bool delivered);
 
+  // These are in peers_access.cc.
+  GeneratedSecret::Host secret_host(const DataFolder& folder);
+  void begin_access();
+  void look_after_secret();
+  void access_changed(const peer::Access& access);
   void explain_closed_port() const;
   bool trusts_strangers() const;
   identity::Trust trust() const;
@@ -132,6 +146,9 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::string client_host_;  // unless an option names another
   Published<std::string> client_address_{std::make_shared<const std::string>()};
   std::string stopped_path_;
+  PeerAccess access_;
+  GeneratedSecret secret_;  // after start(), only for IdentityHost::post_file_work
+  FirstCalls first_calls_;
   Asker asker_;
   Published<Members> members_;
   std::unique_ptr<peer::Network> network_;
@@ -141,7 +158,6 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   std::unique_ptr<LargeMessages> large_messages_;
   replica::RaftStage* raft_ = nullptr;
   replica::Snapshotter* snapshotter_ = nullptr;
-  std::atomic<bool> users_required_{false};
   std::atomic<bool> users_known_{false};
   const SystemClock clock_{};
   SnapshotTurns snapshot_turns_{clock_, state_};

@@ -103,9 +103,8 @@ void HttpPort::look_at_own_place(const std::vector<raft::NodeId>& reached) {
     const Monotonic seen_at = learners_seen_at_.try_emplace(learner, looked_at_).first->second;
     if (looked_at_ - seen_at >= kLearnerAbsentAfter) absent.push_back(learner);
   }
-  in_place_ =
-      replica::has_taken_its_place(status.id, status.configuration, status.committed_configuration,
-                                   stage_options(*config_).promotes_learners, absent);
+  in_place_ = replica::has_taken_its_place(status.id, status.configuration,
+                                           status.committed_configuration, absent);
 }
 
 http::Health HttpPort::health() const {

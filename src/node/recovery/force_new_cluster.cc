@@ -15,6 +15,7 @@
 #include "node/folder/damage_note.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_state.h"
+#include "node/peers/generated_secret.h"
 #include "peer/network.h"
 #include "replica/entry_execution.h"
 #include "server/commands/command_rows.h"
@@ -91,9 +92,13 @@ class LeavingFolder final : public identity::Survivor {
 
  private:
   Status save(const identity::Identity& identity) override {
+    // A copy must not have the key to the cluster that it was made from.
+    const std::string secret = kept_secret_path(folder_.path());
+    std::error_code error;
+    if (identity.detached) std::filesystem::remove(secret, error);
+    if (error) return fail("can't remove {}: {}", secret, error.message());
     if (Status saved = folder_.save_identity(identity); !saved) return saved;
     const std::string stopped = path_of(folder_.path(), identity::Save::File::kStopped);
-    std::error_code error;
     std::filesystem::remove(stopped, error);
     return error ? fail("can't remove {}: {}", stopped, error.message()) : ok();
   }

@@ -29,8 +29,6 @@ struct RaftStageOptions {
   bool replaces_redis = false;
   // Keeps the feature level from rising, so that an upgrade can be rolled back.
   bool hold_feature_level = false;
-  // Learners become voters without an operator's command.
-  bool promotes_learners = true;
   // How often members compare their states; 0: only on request.
   std::chrono::milliseconds check_interval{0};
   // See raft::CoreOptions::disk_stall_ticks; 0: a leader with a slow disk stays.

@@ -245,7 +245,7 @@ void Administration::look_after_members(uint64_t tick, UnixMillis now) {
   level_held_back_by_ = levels_.held_back_by(current);
   if (!core_.leader_ready()) return;
   raft::Configuration target = current;
-  if (!current.learners.empty() && promotes_learners_) {
+  if (!current.learners.empty()) {
     const raft::CoreStatus status = core_.status();
     target = after_succession(status).value_or(promoted(current, due_for_promotion(status)));
   }

@@ -68,8 +68,6 @@ class Administration {
   void committed(raft::EntryId id);
   // See FeatureLevels.
   void hold_feature_level(bool hold) { levels_.hold(hold); }
-  // Whether learners become voters without an operator's command.
-  void promote_learners(bool promote) { promotes_learners_ = promote; }
   raft::NodeId level_held_back_by() const { return level_held_back_by_; }
   // Called before advance(). `newest`: this node leads, and its log has no later change to them.
   void know_users(uint64_t version, bool newest) {
@@ -142,7 +140,6 @@ class Administration {
   uint64_t disk_told_at_ = 0;
   StateCheck check_;
   raft::NodeId level_held_back_by_;
-  bool promotes_learners_ = true;
   uint64_t users_version_ = 0;
   bool has_newest_users_ = false;
   uint64_t tick_ = 0;

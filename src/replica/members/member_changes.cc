@@ -275,7 +275,7 @@ std::optional<Administration::End> Administration::propose_without_vote(Change& 
                                                                         raft::Configuration target,
                                                                         UnixMillis now) {
   const bool voter = raft::contains(core_.configuration().voters, id);
-  if (voter && target.voters.size() % 2 == 0 && promotes_learners_) {
+  if (voter && target.voters.size() % 2 == 0) {
     std::vector<raft::NodeId> ready = ready_learners(core_.status());
     std::erase(ready, id);
     if (!ready.empty()) target = promoted(std::move(target), std::span(ready).first(1));
@@ -287,7 +287,7 @@ std::optional<Administration::End> Administration::propose_without_vote(Change& 
     }
     const auto learner = std::ranges::find_if(
         target.learners, [&](raft::NodeId each) { return !raft::is_replica(target, each); });
-    if (!promotes_learners_ || learner == target.learners.end()) {
+    if (learner == target.learners.end()) {
       return End{false, fmt::format("ERR node {} is the only voter: make a learner one first, with "
                                     "RAFT PROMOTE",
                                     id)};
@@ -320,8 +320,7 @@ std::optional<Administration::End> Administration::start(Change& change, const C
 
 std::optional<Administration::End> Administration::start(Change&, const DescribeMembers&,
                                                          UnixMillis now) {
-  return End{true,
-             report_on_members(core_.status(), levels_, check_, promotes_learners_, disks_, now)};
+  return End{true, report_on_members(core_.status(), levels_, check_, disks_, now)};
 }
 
 std::optional<Administration::End> Administration::start(Change&, const CheckUsersVersion&,

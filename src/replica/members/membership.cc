@@ -50,16 +50,11 @@ std::vector<raft::NodeId> at_address_of(const raft::Configuration& configuration
   return others;
 }
 
-std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id, bool promotes_learners) {
+std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id) {
   const raft::Configuration& configuration = leader.configuration;
   if (!raft::contains(configuration.learners, id)) return {};
   if (std::string why = not_ready(leader, id); !why.empty()) return why;
   if (raft::is_replica(configuration, id)) return "it is a read replica";
-  if (!promotes_learners) {
-    return fmt::format(
-        "clients need a password and raft.secret is empty, so an operator decides: RAFT PROMOTE {}",
-        id);
-  }
   if (const auto predecessors = at_address_of(configuration, id); !predecessors.empty()) {
     return fmt::format("it replaces node {} once that has been silent for a while",
                        predecessors.front());
@@ -240,8 +235,7 @@ std::vector<raft::Member> members_to_show(const raft::CoreStatus& status) {
 }
 
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
-                              const StateCheck& check, bool promotes_learners,
-                              const MemberDisks& disks, UnixMillis now) {
+                              const StateCheck& check, const MemberDisks& disks, UnixMillis now) {
   std::string report;
   for (const raft::Member& member : leader.configuration.members) {
     const raft::PeerStatus* progress = find_progress(leader, member.id);
@@ -255,7 +249,7 @@ std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevel
         std::to_string(progress != nullptr ? progress->ticks_since_contact : 0),
         fmt::to_string(levels.supported_by(member.id, leader.configuration)),
         fmt::format("{}", check.equal_at(member.id)),
-        why_learner(leader, member.id, promotes_learners),
+        why_learner(leader, member.id),
         disk == disks.end() ? "unknown" : std::to_string(disk->second.used_bytes),
         disk == disks.end() ? "unknown" : std::to_string(disk->second.free_bytes),
         std::to_string(progress != nullptr ? lag_ms(*progress, now) : 0)};

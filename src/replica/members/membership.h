@@ -71,8 +71,8 @@ using MemberDisks = std::map<raft::NodeId, DiskUse>;
 //   line   = id {TAB name TAB value} LF
 // Other versions may add names.
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
-                              const StateCheck& check, bool promotes_learners = true,
-                              const MemberDisks& disks = {}, UnixMillis now = 0);
+                              const StateCheck& check, const MemberDisks& disks = {},
+                              UnixMillis now = 0);
 using MemberFacts = std::vector<std::pair<std::string, std::string>>;
 // What the report says about `member`. Without a report (empty), every value is "unknown".
 MemberFacts facts_about(raft::NodeId member, std::string_view report);

@@ -34,13 +34,13 @@ bool is_owed_a_vote(const raft::Configuration& configuration, raft::NodeId learn
 }  // namespace
 
 bool has_taken_its_place(raft::NodeId self, const raft::Configuration& newest,
-                         const raft::Configuration& committed, bool promotes_learners,
+                         const raft::Configuration& committed,
                          std::span<const raft::NodeId> absent) {
   if (!owns_its_address(committed, self) || !owns_its_address(newest, self)) return false;
   const auto& established = raft::is_joint(committed) ? committed.outgoing : committed.voters;
   if (raft::contains(established, self)) return true;
   if (raft::is_voter(newest, self)) return false;
-  return !promotes_learners || !is_owed_a_vote(newest, self, absent);
+  return !is_owed_a_vote(newest, self, absent);
 }
 
 }  // namespace kvorum::replica

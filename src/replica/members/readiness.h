@@ -14,13 +14,12 @@
 namespace kvorum::replica {
 
 // `newest` and `committed` are the configurations of the node `self` (raft::CoreStatus).
-// Without `promotes_learners`, votes are left to an operator. Learners are promoted in pairs, and
-// no learner waits for a partner that is `absent`.
+// Learners are promoted in pairs, and no learner waits for a partner that is `absent`.
 //
 // A change that concerns other members never makes a voter unready. Otherwise one lost disk would
 // take all nodes out of their load balancer.
 bool has_taken_its_place(raft::NodeId self, const raft::Configuration& newest,
-                         const raft::Configuration& committed, bool promotes_learners,
+                         const raft::Configuration& committed,
                          std::span<const raft::NodeId> absent = {});
 
 }  // namespace kvorum::replica

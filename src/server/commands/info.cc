@@ -305,7 +305,7 @@ void raft_section(Report& report) {
   report.field("raft_node_id", report.node.identity.node);
   report.field("raft_cluster_id", report.node.identity.cluster);
   report.field("raft_feature_level", state.feature_level.load());
-  report.field("raft_peer_port_closed", access_of(report.config).closed() ? 1 : 0);
+  report.field("raft_peer_port_closed", report.node.peers.is_closed() ? 1 : 0);
   report.field("raft_role", state.leader.load() ? "leader" : "follower");
   report.field("raft_leader_id", state.leader_id.load());
   report.field("raft_term", state.term.load());

@@ -279,6 +279,16 @@ void check(ClientContext& client, Args args) {
   ask_leader(client, args, replica::CompareStates{}, answer_change(client.reply_later()));
 }
 
+// Whoever has the secret can read and change everything, whatever rules the user has.
+void peer_secret(ClientContext& client, Args) {
+  if (client.session().account->restricted() != nullptr) {
+    return client.reply().error(
+        "NOPERM only a user who may use all commands, keys and channels can read the secret");
+  }
+  const Result<std::string> secret = client.node().peers.generated_secret();
+  secret ? client.reply().bulk(*secret) : client.reply().error(secret.error().message);
+}
+
 void help(ClientContext& client, Args) {
   static constexpr std::string_view kLines[] = {
       "RAFT <subcommand> [<arg> ...]. Subcommands are:",
@@ -290,6 +300,8 @@ void help(ClientContext& client, Args) {
       "    Add the node that waits there, started with --join, as a learner. Learners that have "
       "caught",
       "    up become voters, as long as the number of voters stays odd.",
+      "SECRET",
+      "    The secret that a new member needs as raft.secret once clients must log in.",
       "REMOVE <id>",
       "    Take a member out of the cluster, if a majority of the other voters answers. It stops.",
       "PROMOTE <id>",
@@ -347,6 +359,8 @@ constexpr CommandSpec kRaftRows[] = {
               "O(N) where N is the number of members", "The members of the cluster", "", members),
     local_row(kLeaderAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
               "Add a node as a learner", "peer-address", add),
+    local_row(kServerAdmin.with(kLoadingStale), "raft|secret", 2, "7.0.0", "O(1)",
+              "The peer secret that the cluster has generated", "", peer_secret),
     local_row(kLeaderAdmin, "raft|remove", 3, "7.0.0", "O(1), and as long as the change takes",
               "Remove a member", "id", change<replica::RemoveMember>),
     local_row(kLeaderAdmin, "raft|promote", 3, "7.0.0", "O(1), and until the learner has caught up",

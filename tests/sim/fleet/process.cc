@@ -42,7 +42,7 @@ bool Process::is_ready() const {
   std::erase_if(absent, [this](raft::NodeId id) { return core_.is_linked(id); });
   return fleet_.bug == Bug::kReadyBeforeItVotes ||
          replica::has_taken_its_place(status.id, status.configuration,
-                                      status.committed_configuration, true, absent);
+                                      status.committed_configuration, absent);
 }
 
 void Process::tick() {
