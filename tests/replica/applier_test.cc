@@ -298,12 +298,13 @@ TEST_F(FilteringApplierTest, SkipsNothingWhenWhatItToldIsAllThereWas) {
   EXPECT_THAT(listener_.heard, ElementsAre("executed 2/2: 1", "1 events", "done 2/2"));
 }
 
-TEST_F(ApplierTest, TellsOfEveryKeyWhileThereIsNoHistory) {
+// Whoever begins to listen after the commit reads a state that has the change.
+TEST_F(ApplierTest, DropsUnwantedEventsAfterTheCommitAlsoWithoutAHistory) {
   state_.interest.add_key("a");
   command::BatchBuilder batch;
   add(batch, {"SET", "b", "1"});
   apply(batch);
-  EXPECT_THAT(listener_.heard, ElementsAre("executed 2/1: 1", "1 events", "done 2/1"));
+  EXPECT_THAT(listener_.heard, ElementsAre("done 2/1", "0 events"));
 }
 
 class EarlyExecution : public ApplierTest {
