@@ -84,6 +84,19 @@ class Revocation(unittest.TestCase):
         self.assertEqual(repr(self.admin.call("RAFT", "MEMBERS")).count("'voter'"), 3)
         self.assertRaisesRegex(harness.ReplyError, "NOAUTH", self.leader.call, "GET", "last")
 
+    def test_a_user_is_killed_on_every_member_also_on_one_that_is_cut_off(self):
+        self.start(OPTIONS, ["leaked", "other"])
+        (near,) = set(self.cluster.nodes) - {self.leader, self.late}
+        clients = [self.connect(node, "leaked") for node in (self.leader, near, self.late)]
+        spared = self.connect(self.late, "other")
+        self.assertEqual(self.admin.call("CLIENT", "KILL", "USER", "other", "LADDR", "a:1"), 0)
+        self.cluster.isolate(self.late, "cut")
+        self.admin.call("ACL", "SETUSER", "leaked", "off")
+        self.admin.call("CLIENT", "KILL", "USER", "leaked")
+        self.cluster.heal()
+        self.assertEqual([outcome(client) for client in clients], ["closed"] * 3)
+        self.assertEqual(spared.call("ECHO", "here"), b"here")
+
     def test_a_read_among_refused_writes_shows_nothing(self):
         self.start(OPTIONS, ["deleted", "rotated"])
         clients = [self.connect(self.late, "deleted")]

@@ -167,6 +167,23 @@ size_t ClientFilter::named(bool members_share_host) const {
   return is_unix_socket(address) || (loopback && !members_share_host) ? 0 : 1;
 }
 
+bool ClientFilter::is_for_all_members(bool members_share_host) const {
+  const auto has = [this](const char* option) { return conditions_.contains(option); };
+  if (has("id") || has("addr") || has("laddr")) return false;
+  if (!has("ip")) return has("user") || has("name");
+  const std::string& ip = *conditions_.at("ip").begin();
+  return members_share_host || !(ip.starts_with("127.") || ip == "::1" || ip == "[::1]");
+}
+
+ClientFilter ClientFilter::older_than(std::chrono::seconds age) const {
+  ClientFilter older = *this;
+  if (age.count() == 0) return older;
+  std::set<std::string>& values = older.conditions_["maxage"];
+  const int64_t given = values.empty() ? 0 : resp::parse_integer(*values.begin()).value_or(0);
+  values = {std::to_string(std::min(given, INT64_MAX - age.count()) + age.count())};
+  return older;
+}
+
 //   filter = id:varint type+1:u8 age:varint (set:u8 text:bytes){3} (option:bytes value:bytes)*
 //
 // A number of 0 is not set. Members below level 10 refuse the last part.

@@ -2,6 +2,7 @@
 // Valkey. A client must meet every condition.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -28,6 +29,10 @@ class ClientFilter {
   std::optional<bool> skips_asker() const { return skips_asker_; }
   // How many connections in the cluster it names one by one. 0: any number may match.
   size_t named(bool members_share_host) const;
+  // Whether it selects clients by who they are, whichever member they are connected to.
+  bool is_for_all_members(bool members_share_host) const;
+  // The same filter, without the clients that have connected in the last `age`.
+  ClientFilter older_than(std::chrono::seconds age) const;
 
   // For other members. One that does not know an option finds no client.
   std::string encode() const;

@@ -149,16 +149,23 @@ void client_kill(ClientContext& client, Args args) {
     });
   };
   // Operators drain a node with the other filters, so those stay on it.
-  const size_t named = may_reach_other_nodes(client.session())
-                           ? parsed->named(share_one_host(*client.node().topology()))
-                           : 0;
-  auto finish = [&loop = client.loop(), answer, kills_itself, named,
+  const bool reaches_others = may_reach_other_nodes(client.session());
+  const bool one_host = reaches_others && share_one_host(*client.node().topology());
+  const bool everywhere = reaches_others && parsed->is_for_all_members(one_host);
+  const size_t named = reaches_others ? parsed->named(one_host) : 0;
+  auto finish = [&loop = client.loop(), answer, kills_itself, everywhere, named,
                  filter = *parsed](std::vector<int64_t> counts) {
     int64_t killed = std::accumulate(counts.begin(), counts.end(), int64_t{kills_itself ? 1 : 0});
+    const auto add_others = [answer, killed](const SurveyWords& ids) {
+      answer(killed + std::ssize(ids));
+    };
+    // A member that is asked late spares the clients that have connected since.
+    const auto question = [filter](std::chrono::seconds delay) {
+      return SurveyWords{survey::kKill, filter.older_than(delay).encode()};
+    };
+    if (everywhere) return loop.cluster().surveys().ask_until_answered(question, add_others);
     if (static_cast<size_t>(killed) >= named) return answer(killed);
-    loop.cluster().surveys().ask_others(
-        {survey::kKill, filter.encode()},
-        [answer, killed](const SurveyWords& ids) { answer(killed + std::ssize(ids)); });
+    loop.cluster().surveys().ask_others(question({}), add_others);
   };
   client.node().loops.gather<int64_t>(client.loop(), kill, finish);
   if (kills_itself) client.close_after_reply();

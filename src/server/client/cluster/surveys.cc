@@ -1,5 +1,6 @@
 #include "server/client/cluster/surveys.h"
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <utility>
@@ -17,6 +18,7 @@ namespace {
 constexpr std::chrono::seconds kSurveyTimeout{1};
 // Shorter, so that a member that lags does not count as silent.
 constexpr std::chrono::milliseconds kSurveyedEntryTimeout{700};
+constexpr size_t kOwedSurveysMax = 1024;
 
 }  // namespace
 
@@ -79,6 +81,38 @@ void Surveys::ask_all(const Session& session, const SurveyWords& question, Surve
   });
 }
 
+void Surveys::ask_until_answered(LateQuestion question, SurveyDone done) {
+  const SurveyWords first = question({});
+  const Monotonic now = loop_.context.now();
+  Owed owed{std::move(question), now, {}};
+  const auto members = loop_.context.node.peers.members();
+  for (const raft::Member& member : *members) {
+    if (member.id != loop_.context.node.identity.node)
+      owed.next_tries[member.id] = now + kSurveyTimeout;
+  }
+  if (owed_.size() >= kOwedSurveysMax) owed_.erase(owed_.begin());
+  owed_.emplace(next_number_, std::move(owed));
+  ask_others(first, std::move(done));
+}
+
+void Surveys::repeat_owed() {
+  if (owed_.empty()) return;
+  const Monotonic now = loop_.context.now();
+  const auto members = loop_.context.node.peers.members();
+  for (auto& [number, owed] : owed_) {
+    std::erase_if(owed.next_tries, [&members](const auto& each) {
+      return std::ranges::count(*members, each.first, &raft::Member::id) == 0;
+    });
+    for (auto& [member, next_try] : owed.next_tries) {
+      if (now < next_try || !loop_.context.node.peers.reaches(member)) continue;
+      next_try = now + kSurveyTimeout;
+      send(member, number,
+           owed.question(std::chrono::floor<std::chrono::seconds>(now - owed.asked_at)));
+    }
+  }
+  std::erase_if(owed_, [](const auto& each) { return each.second.next_tries.empty(); });
+}
+
 void Surveys::when_applied(uint64_t index, std::function<void(bool)> then) {
   const std::atomic<uint64_t>& applied = loop_.context.node.state.applied_index;
   if (applied.load() < missed_index_) return then(applied.load() >= index);
@@ -98,6 +132,8 @@ void Surveys::send(raft::NodeId member, uint64_t number, const SurveyWords& ques
 
 void Surveys::answered(raft::NodeId member, uint64_t number, SurveyWords words) {
   silent_.erase(member);
+  if (const auto owed = owed_.find(number); owed != owed_.end())
+    owed->second.next_tries.erase(member);
   const auto found = open_.find(number);
   if (found == open_.end() || found->second.missing.erase(member) == 0) return;
   std::ranges::move(words, std::back_inserter(found->second.answers));
@@ -121,6 +157,7 @@ void Surveys::look_after() {
     if (survey.missing.empty() || loop_.context.now() >= survey.deadline) over.push_back(number);
   }
   for (const uint64_t number : over) finish(number);
+  repeat_owed();
   std::erase_if(silent_, unreached);
   for (const raft::NodeId member : silent_) send(member, next_number_++, {});
 }

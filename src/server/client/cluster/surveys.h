@@ -3,6 +3,7 @@
 // waited for again until it has answered. Used by the loop's thread only.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -33,6 +34,10 @@ class Surveys {
   void ask_others(const Session& session, const SurveyWords& question, SurveyDone done);
   // The same, with this node's answer first.
   void ask_all(const Session& session, const SurveyWords& question, SurveyDone done);
+  // Like ask_others(). But a member that was left out is asked again, for as long as this node
+  // runs. `question` gets the time since this call.
+  using LateQuestion = std::function<SurveyWords(std::chrono::seconds delay)>;
+  void ask_until_answered(LateQuestion question, SurveyDone done);
   // For an answer that needs an entry. `then` may be called before this returns. A node that was
   // too slow makes nobody wait until it has reached that entry.
   void when_applied(uint64_t index, std::function<void(bool reached)> then);
@@ -48,12 +53,20 @@ class Surveys {
     SurveyDone done;
   };
 
+  struct Owed {
+    LateQuestion question;
+    Monotonic asked_at{0};
+    std::map<raft::NodeId, Monotonic> next_tries;  // by the members that have not answered
+  };
+
+  void repeat_owed();
   void send(raft::NodeId member, uint64_t number, const SurveyWords& question);
   void finish(uint64_t number);
 
   ClusterParts& loop_;
   uint64_t next_number_;  // starts at random, because answers may outlive a restart
   std::map<uint64_t, Open> open_;
+  std::map<uint64_t, Owed> owed_;
   std::set<raft::NodeId> silent_;
   uint64_t missed_index_ = 0;
 };
