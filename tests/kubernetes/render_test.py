@@ -132,6 +132,8 @@ class Chart(unittest.TestCase):
             "voters.count=0,readReplicas.count=1": "set peers.join",
             f"{STANDBY},auth.existingSecret=": "set auth.existingSecret",
             f"{STANDBY},tls.enabled=true": "set tls.existingSecret",
+            "tls.authClients=true": "set tls.enabled",
+            "tls.existingSecret=a": "set tls.enabled",
             "peers.join={no-port}": "join",
             "voters.site=a b": "site",
             "readReplicas.count=-1": "count",

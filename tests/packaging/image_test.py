@@ -19,7 +19,6 @@ from tests.packaging.service import WAIT_SECONDS, serving
 
 PASSWORD = "the password"
 EXPORTED = {"KVORUM_PASSWORD": PASSWORD, "KVORUM_SECRET": "the secret of the members"}
-BITNAMIS = {"REDIS_PASSWORD": "a", "REDIS_ACLFILE": "/a"}  # the default target ignores them
 SERVICE_KEYS = "build command environment restart stop_grace_period read_only cap_drop"
 SERVICE_KEYS += " ports volumes"
 unused_addresses = sandbox.addresses()
@@ -88,9 +87,31 @@ class Containers(unittest.TestCase):
         self.check_default_command(self.container("bare", {}, {}))
 
     def test_the_default_command_prefers_a_named_volume_to_data(self):
-        box = self.container("both", BITNAMIS, {"/var/lib/kvorum": "node", "/data": "files"})
+        box = self.container("both", {}, {"/var/lib/kvorum": "node", "/data": "files"})
         self.check_default_command(box)
         self.assertEqual(list(box.writable["/data"].iterdir()), [])
+
+    def test_redis_password_applies_to_every_way_of_starting_a_node(self):
+        volumes = {"/var/lib/kvorum": "node", "/data": "files"}
+        box = self.container("guarded", {"REDIS_PASSWORD": PASSWORD}, volumes)
+        with self.launch(box, [], 6379), harness.Client(6379, self.addresses["guarded"]) as other:
+            self.assertRaisesRegex(harness.ReplyError, "NOAUTH", other.call, "GET", "k")
+        for command in "--print-config", "redis-server --print-config":
+            printed = box.run(*self.image.command(arguments=command.split()))
+            self.assertIn('\n  requirepass: "***"', printed)
+
+    def test_variables_that_it_would_ignore_stop_the_start(self):
+        for number, (variable, value, message) in enumerate(
+            (
+                ("REDIS_ACLFILE", "/a", "does not apply REDIS_ACLFILE"),
+                ("REDIS_ARGS", "--requirepass a", "REDIS_ARGS applies only"),
+                ("REDIS_PASSWORD", "", "gives no password"),
+            )
+        ):
+            box = self.container(f"refused{number}", {variable: value}, {})
+            with self.assertRaisesRegex(RuntimeError, message):
+                box.run(*self.image.command())
+            self.assertIn("kvorum", box.run(*self.image.command(arguments=["--version"])))
 
     def check_default_command(self, box):
         process = box.start(self.image.command())

@@ -224,6 +224,7 @@ class Containers(unittest.TestCase):
             ("ALLOW_EMPTY_PASSWORD=yes", {"ALLOW_EMPTY_PASSWORD": "no"}),
             ("ALLOW_EMPTY_PASSWORD=yes", {"volumes": {BITNAMI: self.volume(1001)}}),
             ("REDIS_PASSWORD_FILE gives no password", {"REDIS_PASSWORD_FILE": "/dev/null"}),
+            ("REDIS_PASSWORD gives no password", {"REDIS_PASSWORD": ""}),
             ("cannot read the file", {"REDIS_PASSWORD_FILE": "/no", "ALLOW_EMPTY_PASSWORD": "yes"}),
             ("differ", {"REDIS_PASSWORD": "one", "VALKEY_PASSWORD": "two"}),
         ):
@@ -266,8 +267,9 @@ class Containers(unittest.TestCase):
             REDIS_ALLOW_REMOTE_CONNECTIONS="yes",
             REDIS_IO_THREADS="4",
             REDIS_PASSWORD="",
+            ALLOW_EMPTY_PASSWORD="yes",
         )
-        self.assertIn("clients need no password", self.output(box, "--check-config", 0))
+        self.assertIn("ok", self.output(box, "--check-config", 0))
 
     def test_a_file_that_bitnami_reads_must_be_in_the_command(self):
         path = "/opt/bitnami/redis/mounted-etc/overrides.conf"

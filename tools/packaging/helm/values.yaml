@@ -76,7 +76,7 @@ tls:
   enabled: false
   # A Secret with the keys tls.crt, tls.key and ca.crt. Empty means that the chart generates one.
   existingSecret: ""
-  # Whether clients of the Redis port need a certificate that ca.crt has signed.
+  # Whether clients need a certificate that ca.crt has signed. Metrics and probes need none.
   authClients: false
 
 # Each voter, or each replica of a standby, takes verified backups and keeps them on a second volume.

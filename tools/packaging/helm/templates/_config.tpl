@@ -1,6 +1,12 @@
 {{/* kvorum.yaml without raft.join: the value `config`, and the options that the chart needs. */}}
 {{- define "kvorum.config" -}}
 {{- $own := include "kvorum.ownOptions" . | fromYaml -}}
+{{- if and .Values.tls.authClients (not .Values.tls.enabled) -}}
+{{- fail "tls.authClients has no effect without TLS: set tls.enabled" -}}
+{{- end -}}
+{{- if and .Values.tls.existingSecret (not .Values.tls.enabled) -}}
+{{- fail "tls.existingSecret has no effect without TLS: set tls.enabled" -}}
+{{- end -}}
 {{- $config := deepCopy .Values.config -}}
 {{- $reserved := list "raft.join" "raft.advertise" "raft.replica" "node.site" -}}
 {{- $reserved = concat $reserved (list "raft.secret" "server.requirepass") -}}
