@@ -55,6 +55,7 @@ class Connection {
   int fd() const { return socket_.fd(); }
   bool encrypted() const { return socket_.encrypted(); }
   bool handshaking() const { return socket_.handshaking(); }
+  bool is_certified() const { return socket_.is_certified(); }
   std::vector<std::string> certified_names(CertificateField field) const {
     return socket_.certified_names(field);
   }

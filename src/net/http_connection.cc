@@ -61,6 +61,12 @@ HttpConnection::~HttpConnection() {
   close();
 }
 
+std::string_view HttpConnection::refusal() const {
+  if (adopted_ || !server_.options_.refusal) return {};
+  return connection_ == nullptr ? "the connection has ended"
+                                : server_.options_.refusal(*connection_);
+}
+
 void HttpConnection::enter(Phase phase, Monotonic deadline) {
   phase_ = phase;
   since_ = server_.loop_.now();

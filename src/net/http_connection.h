@@ -41,6 +41,9 @@ class HttpConnection final : private ConnectionHandler {
   HttpConnection& operator=(const HttpConnection&) = delete;
 
   const Endpoints& endpoints() const { return endpoints_; }
+  // Why it may only ask for what is public; empty if it may ask for everything. A connection that
+  // another port has accepted has met that port's demands.
+  std::string_view refusal() const;
   // The port, for the ReplyBody of a reply that may be long.
   MemoryHolders& memory() const;
 
@@ -114,6 +117,7 @@ class HttpConnection final : private ConnectionHandler {
   Monotonic since_;     // when the phase began
   Monotonic deadline_;  // the maximum while the client owes nothing
   size_t held_ = 0;     // as counted by the server; without the socket's buffers
+  bool adopted_ = false;
   bool has_place_ = false;
   bool logged_in_ = false;  // for the current request
   bool last_reply_ = false;

@@ -56,12 +56,17 @@ Status HttpServer::listen(const Address& address) {
 void HttpServer::accept(Fd socket) {
   const std::shared_ptr<const TlsContext> tls = options_.tls ? options_.tls() : nullptr;
   CHECK(tls != nullptr || !options_.tls);
-  adopt(Socket(std::move(socket), tls.get()));
+  serve(Socket(std::move(socket), tls.get()), /*adopted=*/false);
 }
 
 void HttpServer::adopt(Socket socket) {
+  serve(std::move(socket), /*adopted=*/true);
+}
+
+void HttpServer::serve(Socket socket, bool adopted) {
   const uint64_t id = ++last_id_;
   auto connection = std::make_unique<HttpConnection>(*this, id, std::move(socket));
+  connection->adopted_ = adopted;
   connection->handler_ = make_handler_(*connection);
   connections_.emplace(id, std::move(connection));
   ++open_;

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -26,6 +27,8 @@ struct HttpOptions {
   // If set, it gives the plain text for a request that the server itself refuses. Otherwise the
   // reply is JSON.
   std::function<std::string(const HttpError&)> describe_error;
+  // Optional: see HttpConnection::refusal. The text must outlive the server.
+  std::function<std::string_view(const Connection&)> refusal;
   std::function<void(int status)> on_reply;  // optional
 };
 
@@ -59,6 +62,7 @@ class HttpServer final : public MemoryHolders {
 
   bool is_crowded() const { return open_ > options_.connections_max; }
   void accept(Fd socket);
+  void serve(Socket socket, bool adopted);
   void finish_turn();
   void close_overdue();
   void close_idle(size_t open_max, Monotonic idle_min);

@@ -52,6 +52,10 @@ Socket::~Socket() = default;
 Socket::Socket(Socket&& other) noexcept = default;
 Socket& Socket::operator=(Socket&& other) noexcept = default;
 
+bool Socket::is_certified() const {
+  return tls_ && tls_->is_certified();
+}
+
 std::vector<std::string> Socket::certified_names(CertificateField field) const {
   return tls_ ? tls_->certified_names(field) : std::vector<std::string>();
 }

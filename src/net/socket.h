@@ -50,7 +50,9 @@ class Socket {
   size_t unsent_bytes() const { return tls_ ? unsent_records().size() : 0; }
   // Memory that TLS needs for input that has not arrived completely.
   size_t unread_bytes() const { return tls_ ? incomplete_bytes() : 0; }
-  // Empty unless the other end has proved that it owns a valid certificate.
+  // Whether the other end has proved that it owns a valid certificate.
+  bool is_certified() const;
+  // Empty unless it has.
   std::vector<std::string> certified_names(CertificateField field) const;
   // The events to poll for.
   short events(bool has_output) const;

@@ -129,10 +129,15 @@ size_t TlsStream::incomplete_bytes() const {
   return SSL_has_pending(ssl_) == 1 ? kRecordBytesMax : 0;
 }
 
+bool TlsStream::is_certified() const {
+  return established_ && SSL_get0_peer_certificate(ssl_) != nullptr &&
+         SSL_get_verify_result(ssl_) == X509_V_OK;
+}
+
 std::vector<std::string> TlsStream::certified_names(CertificateField field) const {
   std::vector<std::string> names;
-  const X509* certificate = established_ ? SSL_get0_peer_certificate(ssl_) : nullptr;
-  if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK) return names;
+  if (!is_certified()) return names;
+  const X509* certificate = SSL_get0_peer_certificate(ssl_);
   if (field == CertificateField::kCommonName) {
     const X509_NAME* subject = X509_get_subject_name(certificate);
     const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);

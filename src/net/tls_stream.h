@@ -43,6 +43,7 @@ class TlsStream {
   size_t incomplete_bytes() const;
 
   bool established() const { return established_; }
+  bool is_certified() const;                                               // see Socket
   std::vector<std::string> certified_names(CertificateField field) const;  // see Socket
   // The other end has finished its direction.
   bool ended() const { return ended_; }

@@ -6,6 +6,7 @@
 
 #include "base/file_state.h"
 #include "base/logger.h"
+#include "config/client_ports.h"
 #include "node/process_signals.h"
 
 namespace kvorum::server {
@@ -49,7 +50,11 @@ Status Certificates::configure(const Config& config) {
   if (config.tls.port != 0) wanted[kClients] = server_tls(config.tls, config.tls.auth_clients);
   if (config.tls.peers) wanted[kPeers] = peer_tls(config.tls);
   if (config.http.tls || config.consul.tls) {
-    wanted[kHttp] = server_tls(config.tls, config.http.auth_clients);
+    // Metrics and probes need no certificate, so the handshake only asks for one.
+    const ClientCertificates least = clients_need_certificates(config)
+                                         ? ClientCertificates::kOptional
+                                         : ClientCertificates::kOff;
+    wanted[kHttp] = server_tls(config.tls, std::max(config.http.auth_clients, least));
   }
   const std::lock_guard lock(loading_);
   auto sources = sources_;

@@ -4,6 +4,7 @@ endif()
 kvorum_process_test(http.routes SCRIPT http_test.py SECONDS 12 LABELS http
   IN_CI_WITH address thread)
 kvorum_process_test(http.readiness SCRIPT readiness_test.py SECONDS 18 LABELS http long)
+kvorum_process_test(http.access SCRIPT access_test.py LABELS http IN_CI_WITH address)
 kvorum_process_test(http.kv SCRIPT kv_test.py LABELS http IN_CI_WITH address thread)
 kvorum_process_test(http.services SCRIPT services_test.py LABELS http IN_CI_WITH address)
 kvorum_process_test(http.framing SCRIPT framing_test.py LABELS http IN_CI_WITH address)

@@ -58,6 +58,8 @@ class Backend {
   virtual void find_rights(const std::string& user, std::function<void(Rights)> done) = 0;
   // Changes whenever a login could have another result.
   virtual uint64_t users_version() const = 0;
+  // Changes more seldom: only with the cluster's users and their passwords.
+  virtual uint64_t changes_of_users() const = 0;
   virtual std::vector<Member> members() const = 0;
   virtual Member self() const = 0;
   // All members know agents and named nodes.

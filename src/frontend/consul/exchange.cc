@@ -46,6 +46,8 @@ void Exchange::begin(net::HttpRequest http, bool is_head) {
   request_ = std::move(*parsed);
   if (!choose_route() || !check_scope()) return;
   if (route_->kind == Route::Kind::kOpen && !is_head) return route_->serve(*this);
+  if (const std::string_view why = connection_.refusal(); !why.empty())
+    return refuse(403, fmt::format("Permission denied: {}", why));
   if (route_->kind == Route::Kind::kLocal) request_.consistency = Freshness::kEventual;
   if (takes_cache() && !context_.backend.knows_leader())
     request_.consistency = Freshness::kEventual;

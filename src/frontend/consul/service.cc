@@ -136,4 +136,12 @@ void Service::notice_isolation() {
   wake_some();
 }
 
+// A query that is woken logs in again, so it ends if its token is no longer accepted.
+void Service::notice_new_users() {
+  const uint64_t changes = context_.backend.changes_of_users();
+  if (std::exchange(changes_of_users_, changes) == changes) return;
+  waits_.note_change_of_all();
+  wake_some();
+}
+
 }  // namespace kvorum::consul

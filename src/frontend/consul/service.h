@@ -48,6 +48,7 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   size_t changes_per_turn() const override { return 1000; }
   void wake_some();
   void notice_isolation();
+  void notice_new_users();
 
   net::EventLoop& loop_;
   Mailbox<Task> mailbox_{kUnboundedMailbox, loop_.waker()};
@@ -58,10 +59,14 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   agents::Machines machines_{context_};
   std::vector<std::unique_ptr<Part>> parts_;
   net::HttpServer server_;
-  net::Timer timer_{loop_, [this] { notice_isolation(); }};
+  net::Timer timer_{loop_, [this] {
+                      notice_isolation();
+                      notice_new_users();
+                    }};
   net::Timer wake_timer_{loop_, [this] { wake_some(); }};
   std::optional<net::Timer> sample_timer_;
   bool isolated_ = false;
+  uint64_t changes_of_users_ = 0;
 };
 
 }  // namespace kvorum::consul

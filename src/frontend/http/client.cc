@@ -58,6 +58,12 @@ void Client::connect_link(net::Fd socket) {
 }
 
 void Client::on_link_lost(const client::Error& error) {
+  // The node ends a watch whose credentials have lapsed. A new login tells whether that was why.
+  const std::optional<std::string> authorization = std::exchange(watch_authorization_, {});
+  if (authorization && !streaming_ && error.kind == client::ErrorKind::kNodeFailed) {
+    cancel_timeout();
+    return log_in(*authorization, [this, message = error.message] { refuse(502, message); });
+  }
   if (error.kind == client::ErrorKind::kNodeFailed) return refuse(502, error.message);
   refuse(502, error.kind == client::ErrorKind::kReplyTooLong
                   ? "ERR the replies are too long for HTTP; ask for less"
@@ -65,6 +71,7 @@ void Client::on_link_lost(const client::Error& error) {
 }
 
 const Route* Client::choose_route(const net::HttpRequest& request) {
+  watch_authorization_.reset();
   writes_ = request.method == "PUT" || request.method == "DELETE";
   // The dashboard has its own form, and a browser would add its prompt.
   challenges_ = !request.path.starts_with("/api/");
@@ -85,6 +92,8 @@ const Route* Client::choose_route(const net::HttpRequest& request) {
   } else if (std::string_view(route->methods).find(request.method) == std::string_view::npos) {
     add_header("Allow", route->methods);
     refuse(405, fmt::format("ERR wrong method; use {}", route->methods));
+  } else if (route->access == Access::kLogin && !connection_.refusal().empty()) {
+    refuse(403, fmt::format("DENIED {}", connection_.refusal()));
   } else {
     return route;
   }
@@ -106,6 +115,7 @@ void Client::on_request(net::HttpRequest request) {
   if (route->access != Access::kLogin) return route->serve(*this, request);
   const std::string authorization(request.header("authorization"));
   log_in(authorization, [this, route, kept = std::move(request)] {
+    if (route->streams) watch_authorization_ = kept.header("authorization");
     if (connection_.take_place()) return route->serve(*this, kept);
     refuse(503, "TRYAGAIN all of http.max_connections are busy; try again, or raise it");
   });

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -72,6 +73,7 @@ class Client final : public net::HttpHandler,
   client::LocalLink link_;
   net::Timer timer_;
   std::function<void()> on_timeout_;
+  std::optional<std::string> watch_authorization_;  // of the current request, if that is a watch
   size_t collected_bytes_ = 0;
   bool accepts_events_ = false;
   bool challenges_ = true;

@@ -8,6 +8,7 @@
 #include "frontend/consul/service.h"
 #include "frontend/dns/consul_domain.h"
 #include "node/certificates.h"
+#include "node/ports/client_port_demands.h"
 #include "node/ports/listening.h"
 #include "node/ports/registry_access.h"
 #include "node/ports/registry_thread.h"
@@ -58,6 +59,9 @@ ConsulPort::ConsulPort(NodeServices& node, RegistryThread& thread, const Certifi
   net::HttpOptions options;
   options.connections_max = config_->consul.max_connections;
   options.describe_error = consul::describe_http_error;
+  options.refusal = [&node](const net::Connection& connection) {
+    return unmet_demand(*node.settings.snapshot(), connection);
+  };
   options.on_reply = [this](int status) {
     ++counters_->replies.at(static_cast<size_t>(status / 100));
   };
@@ -97,8 +101,9 @@ client::LocalAccess ConsulPort::own_access() {
 }
 
 void ConsulPort::accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) {
-  static constexpr PortPolicy kReading{.consistency = Consistency::kEventual};
-  static constexpr PortPolicy kWriting{.consistency = Consistency::kLinearizable};
+  static constexpr PortPolicy kReading{.relays_http = true, .consistency = Consistency::kEventual};
+  static constexpr PortPolicy kWriting{.relays_http = true,
+                                       .consistency = Consistency::kLinearizable};
   admit_relayed(node_, std::move(socket), client,
                 purpose == Purpose::kReading ? kReading : kWriting,
                 node_.settings.snapshot()->server.max_clients);
@@ -114,6 +119,10 @@ void ConsulPort::find_rights(const std::string& user, std::function<void(consul:
 uint64_t ConsulPort::users_version() const {
   const replica::NodeState& state = node_.state;
   return state.shared_version.load() + node_.settings.version() + (state.joining() ? 0 : 1);
+}
+
+uint64_t ConsulPort::changes_of_users() const {
+  return node_.state.users.applied_version.load();
 }
 
 std::vector<consul::Member> ConsulPort::members() const {

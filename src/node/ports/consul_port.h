@@ -41,6 +41,7 @@ class ConsulPort final : private consul::Backend {
   void accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) override;
   void find_rights(const std::string& user, std::function<void(consul::Rights)> done) override;
   uint64_t users_version() const override;
+  uint64_t changes_of_users() const override;
   std::vector<consul::Member> members() const override;
   consul::Member self() const override;
   bool has_agents() const override;

@@ -5,6 +5,7 @@
 
 #include "base/logger.h"
 #include "frontend/dns/audit.h"
+#include "node/ports/client_port_demands.h"
 #include "node/ports/listening.h"
 #include "node/ports/relayed_clients.h"
 #include "node/raft_settings.h"
@@ -24,8 +25,12 @@ constexpr uint64_t kReadyWindowMsMin = 1000;
 // Long enough for a new member to link to all others.
 constexpr std::chrono::seconds kLearnerAbsentAfter{5};
 
-net::HttpOptions http_options(const Config::Http& config, const Certificates& certificates) {
+net::HttpOptions http_options(const Config::Http& config, const NodeServices& node,
+                              const Certificates& certificates) {
   net::HttpOptions options;
+  options.refusal = [&node](const net::Connection& connection) {
+    return unmet_demand(*node.settings.snapshot(), connection);
+  };
   options.connections_max = config.max_connections;
   if (config.tls) options.tls = [&certificates] { return certificates.for_http(); };
   return options;
@@ -47,7 +52,7 @@ HttpPort::HttpPort(NodeServices& node, const Certificates& certificates,
       config_(node.settings.snapshot()),
       looked_at_(node.clock.monotonic()),
       loops_(node.loops.size()),
-      service_(*this, http_options(config_->http, certificates), config_->http.hosts),
+      service_(*this, http_options(config_->http, node, certificates), config_->http.hosts),
       memory_(node, service_.loop()),
       scrape_timer_(service_.loop(), [this] { finish_scrapes(); }) {
   memory_.add("HTTP", service_.connections());
@@ -175,7 +180,8 @@ bool HttpPort::needs_connection(const std::vector<std::string>& words) const {
 }
 
 void HttpPort::accept(net::Fd socket, const net::Endpoints& client) {
-  admit_relayed(node_, std::move(socket), client, kDataPort, config_->server.max_clients);
+  static constexpr PortPolicy kHttpPort{.relays_http = true};
+  admit_relayed(node_, std::move(socket), client, kHttpPort, config_->server.max_clients);
 }
 
 }  // namespace kvorum::server

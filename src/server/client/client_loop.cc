@@ -11,6 +11,7 @@
 #include "config/log_memory.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
+#include "server/client/client_lines.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/dispatch/dispatch.h"
 #include "server/client/loops.h"
@@ -31,6 +32,16 @@ constexpr std::string_view kProtected =
     "set. In this mode connections are only accepted from the loopback interface. To connect from "
     "other machines set a password (requirepass), or switch protected-mode off with CONFIG SET "
     "protected-mode no from a connection on this machine, or in the configuration file.\r\n";
+constexpr std::string_view kOnlyUnixSocket =
+    "-DENIED this node serves clients only on its Unix socket, whose permissions do not protect "
+    "this port. To use this port, set a password (requirepass).\r\n";
+
+// While the default user needs no password, the socket's permissions are the only protection.
+bool bypasses_unix_socket(const Session& session, const Config& config) {
+  return session.port->relays_http && config.server.port == 0 && config.tls.port == 0 &&
+         !config.server.unix_socket.empty() && session.account->is_open() &&
+         !is_unix_socket(session.info.address);
+}
 
 }  // namespace
 
@@ -249,8 +260,9 @@ void ClientLoop::handle(Accepted& message) {
   if (message.relayed) connection.stand_in_for(std::move(message.relayed));
   Session& session = add_session(std::move(client), connection, message.session_id, *message.port);
   session.no_evict = message.port->prepares;
-  if (!is_protected(session)) return;
-  connection.out().append(kProtected);
+  const bool bypasses = bypasses_unix_socket(session, config());
+  if (!bypasses && !is_protected(session)) return;
+  connection.out().append(bypasses ? kOnlyUnixSocket : kProtected);
   ++context_.stats.connections_rejected;
   session.close_when_flushed();
 }

@@ -6,7 +6,9 @@
 #include "base/logger.h"
 #include "command/acl/permissions.h"
 #include "command/acl/user_versions.h"
+#include "config/client_ports.h"
 #include "net/connection.h"
+#include "server/client/affected_requests.h"
 #include "server/client/auditing.h"
 #include "server/client/client_lines.h"
 #include "server/client/cluster/cluster_share.h"
@@ -52,13 +54,6 @@ void add_configured_protection(acl::User& user, const Config& config, const Node
 void forget_login(Session& session) {
   session.login.recent.reset();
   session.login.authenticated = session.login.let_in = false;
-}
-
-// Not `@state`, which starts over instead of being closed.
-bool is_watching(const Session& session) {
-  return std::ranges::any_of(session.subscriptions.patterns, [](const auto& each) {
-    return each.second.watch && each.second.state == nullptr;
-  });
 }
 
 bool see_the_same(const Account& one, const Account& other) {
@@ -140,7 +135,8 @@ void Users::refresh() {
   stored_ = std::move(stored);
   const Account& stranger = *find(acl::kDefaultUser);
   if (loop_.number == 0) {
-    loop_.node.peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr);
+    loop_.node.peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr ||
+                                        clients_need_certificates(loop_.config()));
     if (!joining) loop_.node.peers.note_users_known();
   }
   writes_.set_users_version(users_version_);
@@ -230,17 +226,27 @@ void Users::update_sessions(bool by_cluster) {
     const auto [lost, first] = has_lost.emplace(before, true);
     if (first && now != nullptr)
       lost->second = !acl::covers(now->user, before->user, loop_.node.table);
-    const bool intruded = (revoked || session.login.provisional) && must_authenticate(session);
+    const bool lapsed =
+        has_lapsed_login(session) && (session.subscribed() || session.requests.is_blocked());
+    if (lapsed) forget_login(session);
+    const bool intruded =
+        (revoked || lapsed || session.login.provisional) && must_authenticate(session);
     renew_states(session, *before);
     const bool outdated = session.login.listing != LoginState::Listing::kNone &&
                           !see_the_same(*session.account, *before);
     if (outdated) session.login.listing = LoginState::Listing::kOutdated;
-    const bool continues_copy = outdated && is_watching(session);
+    const bool continues_copy =
+        outdated && !covers_watched_keys(session, *before, *session.account, loop_.node.table);
     if (!lost->second && !intruded && !continues_copy) return;
-    session.transaction.broken |= session.transaction.open;
+    const auto may_run = [&](const command::CommandSpec& spec, command::Args args,
+                             uint32_t database) { return !check(session, spec, args, database); };
+    if (intruded || !may_finish_transaction(session, may_run, loop_.config().server.databases)) {
+      session.transaction.broken |= session.transaction.open;
+    }
     const bool stays = now != nullptr && !continues_copy && may_keep_listening(session, *before);
     if (stays) {
-      parts_.scheduler.cancel(session, Cancel::kPermissionsLost);
+      if (intruded || !may_stay_blocked(session, may_run))
+        parts_.scheduler.cancel(session, Cancel::kPermissionsLost);
     } else if (session.requests.is_held_up() && !session.requests.is_blocked()) {
       session.closing = true;  // it may be waiting for the reply to this very change
     } else {
@@ -281,8 +287,10 @@ bool Users::may_keep_listening(const Session& session, const Account& before) co
       return allowed(command, each.first, command::split_key(each.second.target).database);
     });
   };
-  const bool keeps_copies = session.tracking != nullptr || is_watching(session);
-  return !(sees_less && keeps_copies) && (!session.monitor || allowed("monitor", {}, 0)) &&
+  const bool loses_copies =
+      sees_less && (session.tracking != nullptr ||
+                    !covers_watched_keys(session, *session.account, before, loop_.node.table));
+  return !loses_copies && (!session.monitor || allowed("monitor", {}, 0)) &&
          all_allowed("subscribe", session.subscriptions.channels) &&
          all_allowed("psubscribe", session.subscriptions.patterns) &&
          all_allowed("ssubscribe", session.subscriptions.shard_channels);
@@ -337,6 +345,7 @@ void Users::admit(Session& session) {
   session.account = find(acl::kDefaultUser);
   session.login.authenticated = session.login.let_in = session.login.certificate_pending = false;
   session.login.provisional = true;
+  session.login.password_hash.clear();
   session.login.recent.reset();
   confirm(session);
   if (session.account->is_open()) logins_.note(session, {Login::kOpen, acl::kDefaultUser});
@@ -415,6 +424,7 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
   // That `default` accepts any password may be outdated.
   if (!account->is_open() || name != acl::kDefaultUser) session.login.provisional = false;
   const std::string hash = acl::hash_password(password);
+  if (session.port->relays_http) session.login.password_hash = hash;
   logins_.note(session, session.port->of_node ? acl::Caller{Login::kCertificate, name}
                                               : acl::Caller{Login::kPassword, name, hash});
   switch_account(session, std::move(account));
@@ -533,6 +543,9 @@ void Users::warn_if_others_have_password() {
 
 void Users::look_after() {
   refresh();
+  // CONFIG SET may have changed that, although the users are the same.
+  if (loop_.number == 0 && clients_need_certificates(loop_.config()))
+    loop_.node.peers.set_users_required(true);
   if (loop_.number == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
     warn_if_others_have_password();
   }

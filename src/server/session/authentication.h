@@ -34,6 +34,15 @@ inline bool is_admitted(const Session& session) {
   return session.login.let_in || !must_authenticate(session);
 }
 
+// Whether the credentials of an HTTP request would no longer be accepted. The request may finish,
+// as it may have changed them itself, but it must not wait or listen.
+inline bool has_lapsed_login(const Session& session) {
+  using command::acl::Caller;
+  return session.port->relays_http &&
+         !Caller{.login = Caller::Login::kPassword, .password_hash = session.login.password_hash}
+              .may_log_in_as(session.account->user);
+}
+
 // The caller that the log records for the session's writes (command/acl/caller.h).
 inline std::string_view caller_of(const Session& session) {
   if (session.port->login != PortPolicy::Login::kUsers) return command::acl::kNodeAsCaller;

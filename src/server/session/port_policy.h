@@ -37,6 +37,8 @@ struct PortPolicy {
   bool in_process = false;
   // The client is a part of the node, which logs in with the node's own options.
   bool of_node = false;
+  // The client stands for HTTP requests, each of which brings its credentials.
+  bool relays_http = false;
   // The client prepares the node for the others, and is served while they get -LOADING.
   bool prepares = false;
   // When clients hold too much memory, it is closed as early as one that has not logged in.

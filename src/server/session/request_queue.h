@@ -107,6 +107,7 @@ class RequestQueue {
   }
   OpenRequest& front() { return requests_.front(); }
   OpenRequest& back() { return requests_.back(); }
+  const OpenRequest& back() const { return requests_.back(); }
   // The first request that is not answered, or end().
   uint64_t first_open() {
     first_open_ = std::max(first_open_, first_);

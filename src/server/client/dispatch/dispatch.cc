@@ -7,6 +7,7 @@
 #include "base/feature_level.h"
 #include "command/lookahead.h"
 #include "command/qualified_command.h"
+#include "server/client/affected_requests.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/memory_share.h"
@@ -294,6 +295,11 @@ void Dispatch::long_read_done(Session& session, LongRead& read) {
       script_commands_.send_long(session, {command.spec, args}, read.commands.scripts);
     } else {
       read_commands_.long_read_done(session, {command.spec, args}, read);
+    }
+    if (session.requests.is_blocked()) {
+      note_blocked(session, *command.spec, args);
+      if (!may_still_run(session, {command.spec, args}))
+        scheduler_.cancel(session, Cancel::kPermissionsLost);
     }
   }
   output_limits_.check(session);

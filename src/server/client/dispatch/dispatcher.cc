@@ -6,6 +6,7 @@
 
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
+#include "server/client/affected_requests.h"
 #include "server/client/disk_admission.h"
 #include "server/client/hello.h"
 #include "server/client/monitors.h"
@@ -217,6 +218,9 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   const CommandSpec& spec = *call.spec;
   if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session) &&
       !users_.logs_in_by_setting(session, spec, call.args)) {
+    return std::string(kLoginRequired);
+  }
+  if ((may_watch(spec) || has_flag(spec, command::kFlagBlocking)) && has_lapsed_login(session)) {
     return std::string(kLoginRequired);
   }
   const replica::Loading& loading = node_.state.loading;
@@ -472,6 +476,7 @@ void Dispatcher::after_command(Session& session, const Call& call) {
   ++stats_.commands;
   ++session.info.commands;
   session.info.last_command = call.spec->name;
+  if (session.requests.is_blocked()) note_blocked(session, *call.spec, call.args);
   if (call.is(Role::kListing) && session.login.listing == LoginState::Listing::kNone) {
     session.login.listing = LoginState::Listing::kCurrent;
   }
