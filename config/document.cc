@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/options.h"
+#include "config/printed_config.h"
 
 namespace kvorum::config {
 
@@ -58,6 +59,10 @@ std::string documentation(const Option& option, const std::string& indent) {
 }  // namespace
 
 std::string yaml_document(const Config& config) {
+  return yaml_document(config, {});
+}
+
+std::string yaml_document(const Config& config, const GivenOptions& given) {
   const Config defaults;
   std::string out(kTop);
   std::string section;
@@ -70,7 +75,7 @@ std::string yaml_document(const Config& config) {
       out += "\n";
     }
     std::string text = option.value.file_text(config);
-    const bool is_default = text == option.value.file_text(defaults);
+    const bool is_default = !given.contains(&option) && text == option.value.file_text(defaults);
     if (option.value.is_secret) text = quote(option.value.config_text(config));
     const std::string indent = indent_in(section);
     out += documentation(option, indent);

@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "config/load.h"
+#include "config/printed_config.h"
 #include "config/redis_reading.h"
 #include "config/secrets.h"
 #include "config/text.h"
@@ -100,6 +101,12 @@ class Flags {
     }
   }
 
+  void note_given(GivenOptions& given) const {
+    for (const auto& [option, flag] : flags_) {
+      if (flag->count() > 0) given.insert(option);
+    }
+  }
+
   const std::string& file() const { return file_; }
   bool has_data_dir() const { return app_.count("--data-dir") > 0; }
   bool check() const { return check_; }
@@ -182,7 +189,8 @@ void append(Errors& errors, const Errors& more, const std::string& prefix = {}) 
 }
 
 // Later sources win: the file, secrets from the environment, Redis' flags, our own.
-Startup configure(const CommandLine& line, const Flags& flags, Errors& errors, Errors& warnings) {
+Startup configure(const CommandLine& line, const Flags& flags, GivenOptions& given, Errors& errors,
+                  Errors& warnings) {
   Startup startup;
   RedisReading redis{startup.config, errors};
   if (line.replaces_redis) redis.use_redis_defaults();
@@ -198,6 +206,7 @@ Startup configure(const CommandLine& line, const Flags& flags, Errors& errors, E
     if (loaded) {
       startup.config = std::move(loaded->config);
       warnings = std::move(loaded->warnings);
+      for (const FileEntry& entry : loaded->entries) given.insert(entry.option);
       has_data_dir |=
           std::ranges::count(loaded->entries, find_path("node.data_dir"), &FileEntry::option) > 0;
     } else {
@@ -208,19 +217,10 @@ Startup configure(const CommandLine& line, const Flags& flags, Errors& errors, E
   for (const Directive& directive : line.directives) redis.read(directive);
   flags.apply(startup.config, errors, warnings);
   redis.finish(has_data_dir);
+  flags.note_given(given);
+  for (const auto& [name, value] : redis.last_values) given.insert(find_directive(name));
   startup.notes = std::move(redis.warnings);
   return startup;
-}
-
-// Otherwise a node that starts with the printed file would silently be more open, or leave an
-// outdated dump to a backup job.
-void warn_of_unprinted(const Config::Redis& redis, Errors& warnings) {
-  if (!redis.dir.empty()) {
-    warnings.emplace_back(
-        "`dir` and `save` are left out: give them as flags to keep Redis' files current");
-  }
-  if (redis.users.empty() && redis.renamed.empty()) return;
-  warnings.emplace_back("`user` and `rename-command` are left out: put such rules into acl.file");
 }
 
 }  // namespace
@@ -241,12 +241,15 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
   }
 
   Errors warnings;
-  Startup startup = configure(line, flags, errors, warnings);
+  GivenOptions given;
+  Startup startup = configure(line, flags, given, errors, warnings);
   if (flags.print() || flags.check()) append(warnings, startup.notes);
-  if (flags.print()) warn_of_unprinted(startup.config.redis, warnings);
   if (errors.empty()) append(errors, validate(startup.config));
   if (!errors.empty()) return stop(kConfigError, "", errors);
-  if (flags.print()) return stop(0, yaml_document(startup.config), warnings);
+  if (flags.print()) {
+    std::string printed = printed_config(startup.config, given, warnings);
+    return stop(0, std::move(printed), warnings);
+  }
   startup.errors = as_lines(warnings);
   startup.check = flags.check();
   startup.run = !startup.check;

@@ -19,7 +19,9 @@ void add_http(Rows& rows) {
               {{"no", static_cast<int64_t>(ClientCertificates::kOff)},
                {"optional", static_cast<int64_t>(ClientCertificates::kOptional)},
                {"yes", static_cast<int64_t>(ClientCertificates::kRequired)}}),
-       "Whether HTTPS clients need a certificate from tls.ca_file: no, optional or yes."});
+       "Whether every HTTPS connection needs a certificate from tls.ca_file, also for metrics and "
+       "probes: no, optional or yes. The routes for data need one anyway if all Redis clients "
+       "do."});
   rows.push_back({"http.max_connections", "http.max_connections", "", kAtStart,
                   number(FIELD(http.max_connections), 1, 100'000),
                   "Maximum number of simultaneous HTTP connections. Beyond it, a new connection "

@@ -239,7 +239,8 @@ http:
   # Whether the HTTP port speaks only HTTPS, with tls.cert_file and tls.key_file.
   #tls: false
 
-  # Whether HTTPS clients need a certificate from tls.ca_file: no, optional or yes.
+  # Whether every HTTPS connection needs a certificate from tls.ca_file, also for metrics and
+  # probes: no, optional or yes. The routes for data need one anyway if all Redis clients do.
   #auth_clients: no
 
   # Maximum number of simultaneous HTTP connections. Beyond it, a new connection replaces an idle

@@ -57,6 +57,7 @@ void add_redis_options(Rows& rows);
 void add_sentinel(Rows& rows);
 void check_sentinel(const Config& config, std::vector<std::string>& errors);
 void add_tls(Rows& rows);
+void check_ignored_protection(const Config& config, std::vector<std::string>& errors);
 void check_tls(const Config& config, std::vector<std::string>& errors);
 
 }  // namespace kvorum::config

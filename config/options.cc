@@ -552,6 +552,7 @@ std::vector<std::string> validate(const Config& config) {
             own.database, server.databases - 1);
   }
   check_tls(config, errors);
+  check_ignored_protection(config, errors);
   check_audit(config, errors);
   check_sentinel(config, errors);
   require(!is_inside(backup_folder_of(config), whole_path(config.node.data_dir)),

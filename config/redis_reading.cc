@@ -252,10 +252,6 @@ void RedisReading::warn_of_ignored() {
     warnings.emplace_back(
         "persistence cannot be turned off: all keys are kept on disk, and survive a restart");
   }
-  if (config.redis.tls_replication && !config.tls.peers && wants_members(config)) {
-    warnings.emplace_back(
-        "tls-replication does not encrypt the traffic between members: set tls.peers");
-  }
   // Only a node with Redis' folder writes Redis' files.
   for (const char* name : {"save", "shutdown-on-sigint", "shutdown-on-sigterm"}) {
     if (config.redis.dir.empty() && last_values.contains(name)) without_effect.insert(name);

@@ -1,5 +1,5 @@
-// The options of Redis and Valkey that have no effect. Ignoring them opens nothing and loses no
-// data. Programs set them routinely, so their values are checked and remembered for CONFIG GET.
+// The options of Redis and Valkey that have no effect. Programs set them routinely, so their values
+// are checked and remembered for CONFIG GET. ignored_protection.cc refuses the unsafe values.
 
 #include <algorithm>
 #include <charconv>
@@ -326,8 +326,8 @@ void add_tuning(Rows& rows) {
   add_ignored(rows, "primaryauth", "masterauth", remembered_secret("primaryauth"));
   add_ignored(rows, "tls-client-key-file-pass", nullptr,
               remembered_secret("tls-client-key-file-pass"));
-  // RedisReading warns if it leaves traffic unencrypted.
   add_ignored(rows, "tls-replication", nullptr, strict_yes_no(FIELD(redis.tls_replication)));
+  rows.back().is_lenient = false;
 }
 
 }  // namespace kvorum::config

@@ -205,12 +205,60 @@ TEST_F(RedisOptions, CollectSavePointsAsRedisDoes) {
 }
 
 TEST_F(RedisOptions, ThatOnceHadAnyValueOnlyWarn) {
-  const Startup startup =
-      run({conf("lua-time-limit 5s\nreplica-announce-ip ${IP}\n"
-                "tls-replication yes\nraft.secret long")});
+  const Startup startup = run({conf("lua-time-limit 5s\nreplica-announce-ip ${IP}\nhz 20")});
   EXPECT_TRUE(startup.run);
   EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("5s\": ignored"), HasSubstr("host name"),
-                                         HasSubstr("does not encrypt"), HasSubstr("no effect")));
+                                         HasSubstr("no effect")));
+}
+
+TEST_F(RedisOptions, ThatAskForAProtectionWhichIsNotGivenStopTheStart) {
+  for (const std::string lines :
+       {"tls-replication yes\nraft.secret long", "tls-replication on", "aof-timestamp-enabled yes",
+        "import-mode yes", "stream-idmp-duration 101", "stream-idmp-maxsize 101",
+        "rdb-del-sync-files yes\nsave ''", "http.auth_clients yes\nconsul.port 8500"}) {
+    const Startup startup = run({conf(lines)});
+    EXPECT_FALSE(startup.run) << lines;
+    EXPECT_THAT(startup.errors, HasSubstr(lines.substr(0, lines.find(' '))));
+  }
+  EXPECT_TRUE(run({conf("tls-replication yes\naof-timestamp-enabled no\nimport-mode no\n"
+                        "stream-idmp-duration 100\nrdb-del-sync-files yes")})
+                  .run);
+}
+
+TEST_F(RedisOptions, ThatAskForAProtectionWhichIsNotGivenCannotBeSet) {
+  RuntimeSettings settings{Config(), ""};
+  for (const char* name : {"tls-replication", "aof-timestamp-enabled", "import-mode"}) {
+    const RuntimeSettings::Pair on[] = {{name, "yes"}};
+    const RuntimeSettings::Pair off[] = {{name, "no"}};
+    EXPECT_FALSE(settings.set(on)) << name;
+    EXPECT_TRUE(settings.set(off)) << name;
+  }
+}
+
+TEST_F(RedisOptions, ArePrintedOrNamedAsMissing) {
+  const std::string printed =
+      run({conf("dir " + dir_ +
+                "\nappendonly yes\ndbfilename a.rdb\ndaemonize yes\nsyslog-enabled yes\n"
+                "replica-announce-ip db\ncluster-enabled yes\nmaxmemory-policy noeviction"),
+           "--print-config"})
+          .output;
+  for (const char* part : {"--dir", "--save", "--appendonly", "--dbfilename", "--daemonize",
+                           "--syslog-enabled", "--replica-announce-ip", "the closed peer port"}) {
+    EXPECT_THAT(printed, HasSubstr(std::string("# This file lacks ") + part));
+  }
+  EXPECT_THAT(printed, Not(HasSubstr("--cluster-enabled")));
+  EXPECT_THAT(printed, HasSubstr("\n  policy: noeviction\n"));
+  EXPECT_EQ(config_of({"--config", folder_.write("k.yaml", printed)}).server.mode,
+            ServerMode::kCluster);
+}
+
+TEST_F(RedisOptions, ThatLimitAccessCannotBeLostByPrinting) {
+  for (const char* line : {"user default on >word ~* +@all", "rename-command flushall ''"}) {
+    const std::string printed = run({conf(line), "--print-config"}).output;
+    EXPECT_THAT(printed, Not(HasSubstr(">word")));
+    EXPECT_THAT(run({"--config", folder_.write("k.yaml", printed)}).errors,
+                HasSubstr("incomplete"));
+  }
 }
 
 TEST_F(RedisOptions, AnnounceTheMostSpecificAddress) {
