@@ -183,9 +183,9 @@ tls:
   #ciphersuites: ""
 
 acl:
-  # File with the initial users, one per line: user <name> <rule> ... The node loads the file if the
-  # cluster never had users, and on ACL LOAD. ACL SAVE writes it. Empty means no file; users are
-  # replicated and durable without one.
+  # File with users, one per line: user <name> <rule> ... A start applies the lines that were edited
+  # since the previous start. ACL LOAD applies the whole file, and ACL SAVE writes it. Empty means
+  # no file; users are replicated and durable without one.
   #file: ""
 
   # Maximum number of entries in ACL LOG.

@@ -25,7 +25,7 @@ Config as_loaded(Config config) {
 // For an option that has no place in the file.
 bool is_lost(const Option& option, const Config& config, const Config& loaded, bool is_given) {
   const std::string& name = option.config_name;
-  if (name == "dir" || name == "save") return !config.redis.dir.empty();
+  if (name == "save") return !config.redis.dir.empty();
   if (name == "appendonly") return config.redis.appendonly;  // CONFIG GET says `yes` in any case
   if (name == "client-output-buffer-limit") return false;    // its classes are options of the file
   return is_given && option.has_effect && option.value.config_text != nullptr &&
@@ -34,6 +34,8 @@ bool is_lost(const Option& option, const Config& config, const Config& loaded, b
 
 std::vector<std::string> missing_parts(const Config& config, const GivenOptions& given) {
   std::vector<std::string> parts;
+  if (!config.redis.dir.empty())
+    parts.push_back(fmt::format("--dir {}: give it as a flag", quote(config.redis.dir)));
   const Config loaded = as_loaded(config);
   for (const Option& option : directive_options()) {
     if (option.in_file() || !is_lost(option, config, loaded, given.contains(&option))) continue;
@@ -47,6 +49,8 @@ std::vector<std::string> missing_parts(const Config& config, const GivenOptions&
     if (option.in_file() && option.value.is_secret && !option.value.config_text(config).empty())
       parts.push_back(fmt::format("{}: replace *** with the secret", option.path));
   }
+  if (config.cache.policy != EvictionPolicy::kNone && !config.given.cache_policy)
+    parts.emplace_back("the wait for a confirmation: its cache.policy also evicts upgraded data");
   if (config.log.follows_path && !config.log.file.empty())
     parts.emplace_back("following a rotated `logfile`: send SIGHUP after each rotation");
   if (config.redis.replaced && !wants_members(config))
