@@ -14,6 +14,7 @@ from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, wait_level
 VERSION_1_0 = "a5265e36"
 POLICY = ["--maxmemory-policy", "allkeys-lru", "--maxmemory", "16kb"]
 WARNING = "maxmemory-policy allkeys-lru evicts nothing"
+CONFIRM = ("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "16kb")
 
 
 class Upgrade(caches.Case):
