@@ -97,9 +97,12 @@ bool covers_prefix(const std::vector<std::string>& prefixes, std::string_view pr
 
 std::string stricter_secrets(std::string_view first, std::string_view second,
                              const Settings& /*all*/) {
-  std::vector<std::string> either = prefixes_of(first);
-  for (std::string& prefix : prefixes_of(second)) {
-    if (!covers_prefix(either, prefix)) either.push_back(std::move(prefix));
+  const std::vector<std::string> one = prefixes_of(first);
+  std::vector<std::string> either = prefixes_of(second);
+  const auto is_covered = [&one](const std::string& prefix) { return covers_prefix(one, prefix); };
+  if (std::ranges::all_of(either, is_covered)) return std::string(first);
+  for (const std::string& prefix : one) {
+    if (!covers_prefix(either, prefix)) either.push_back(prefix);
   }
   return prefixes_value(either);
 }

@@ -11,8 +11,9 @@
 namespace kvorum::command {
 namespace {
 
-// For each member. It is enough for three changes of every user.
-constexpr size_t kHadCredentialsMax = 1 << 15;
+// For each member. There can be fewer users at one time.
+constexpr size_t kHadNamesMax = 1 << 14;
+constexpr size_t kHadVersionsMax = 32;
 
 uint64_t setting_digest(std::string_view name, std::string_view value) {
   std::string text;
@@ -102,7 +103,9 @@ SettingsLedger SettingsLedger::decode(std::string_view bytes) {
       member.options[name] = reader.varint();
     }
     for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
-      member.had.push_back(reader.varint());
+      std::vector<uint64_t>& digests = member.had[std::string(reader.string())];
+      digests.resize(std::min<uint64_t>(reader.varint(), kHadVersionsMax));
+      for (uint64_t& digest : digests) digest = reader.varint();
     }
     member.registry_prefixes = read_prefixes(reader);
   }
@@ -124,7 +127,11 @@ std::string SettingsLedger::encode() const {
       writer.varint(digest);
     }
     writer.varint(member.had.size());
-    for (const uint64_t digest : member.had) writer.varint(digest);
+    for (const auto& [name, digests] : member.had) {
+      writer.string(name);
+      writer.varint(digests.size());
+      for (const uint64_t digest : digests) writer.varint(digest);
+    }
     write_prefixes(writer, member.registry_prefixes);
   }
   return bytes;
@@ -141,6 +148,20 @@ std::set<std::string> SettingsLedger::registry_prefixes() const {
 std::optional<uint64_t> SettingsLedger::Member::option(std::string_view name) const {
   const auto found = options.find(name);
   return found == options.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool SettingsLedger::Member::has_had(std::string_view name, uint64_t digest) const {
+  const auto found = had.find(name);
+  return found != had.end() && std::ranges::count(found->second, digest) > 0;
+}
+
+void SettingsLedger::Member::note_had(std::string_view name, uint64_t digest) {
+  if (option(name) == digest || has_had(name, digest)) return;
+  // The password comes first, and stays.
+  if (had.size() >= kHadNamesMax && !had.contains(name)) had.erase(std::prev(had.end()));
+  std::vector<uint64_t>& digests = had[std::string(name)];
+  if (digests.size() == kHadVersionsMax) digests.erase(digests.begin());
+  digests.push_back(digest);
 }
 
 Settings SettingsLedger::hear(const SettingsReport& report, const Settings& current,
@@ -179,6 +200,10 @@ Settings SettingsLedger::hear_start(const SettingsReport& report, const Settings
         names.insert(option.first);
       }
     }
+    for (const auto& had : start.before->had) {
+      const bool is_edited = now.option(had.first) != start.before->option(had.first);
+      if (is_user_setting(had.first) && !is_edited) now.had.insert(had);
+    }
   }
   Settings changes;
   for (const std::string& name : names) {
@@ -194,8 +219,7 @@ Settings SettingsLedger::hear_start(const SettingsReport& report, const Settings
   // The next edit may only catch up with what the cluster has now.
   for (const auto& [name, value] : current) {
     if (changes.contains(name) || value.empty() || !find_setting(name)->is_credential) continue;
-    const uint64_t digest = setting_digest(name, value);
-    if (now.option(name) != digest) now.had.push_back(digest);
+    now.note_had(name, setting_digest(name, value));
   }
   members_[report.node] = std::move(now);
   return changes;
@@ -216,7 +240,7 @@ std::optional<std::string> SettingsLedger::decide(const Start& start,
     if (was_ever_set(start.current, name)) return std::nullopt;
   } else if (is_given) {
     if (start.before->option(name) == digest) return std::nullopt;
-    const bool is_overtaken = std::ranges::count(start.before->had, digest) > 0;
+    const bool is_overtaken = start.before->has_had(name, digest);
     if (is_overtaken && row.stricter(value, wanted, start.current) != wanted) return std::nullopt;
   } else {
     const bool is_its_value = start.before->option(name) == setting_digest(name, value);
@@ -279,9 +303,7 @@ void SettingsLedger::note_credential(std::string_view name, std::string_view val
   if (value.empty() || !find_setting(name)->is_credential) return;
   const uint64_t digest = setting_digest(name, value);
   for (auto& [node, member] : members_) {
-    if (node == except || std::ranges::count(member.had, digest) > 0) continue;
-    if (member.had.size() >= kHadCredentialsMax) member.had.erase(member.had.begin());
-    member.had.push_back(digest);
+    if (node != except) member.note_had(name, digest);
   }
 }
 

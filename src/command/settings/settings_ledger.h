@@ -6,7 +6,7 @@
 // - Leaving out an option is an edit to the default, if that is stricter or the option had set the
 //   value.
 // - A member's first report only sets what nobody has ever set. Unchanged options set nothing.
-// - A credential that the cluster has had since the member's previous start does not return.
+// - An edit that only catches up with a credential that the cluster has had does not restore it.
 #pragma once
 
 #include <cstdint>
@@ -54,7 +54,8 @@ struct SettingsReport {
 };
 
 //   kAfterBodies "O" -> count by_option:string* member*
-//   member = node run saves source count (name:string digest)* count had:digest* prefixes
+//   member = node run saves source count (name:string digest)* count had* prefixes
+//   had    = name:string count digest*
 class SettingsLedger {
  public:
   static SettingsLedger read(storage::View& view);
@@ -77,10 +78,14 @@ class SettingsLedger {
     uint64_t saves = 0;
     UserSource source = UserSource::kUnknown;
     std::map<std::string, uint64_t, std::less<>> options;
-    std::vector<uint64_t> had;  // the credentials since its start; the newest last
+    // The cluster's credentials, the newest last: its passwords since this member's start, and the
+    // versions of a user since this member's last edit of that user.
+    std::map<std::string, std::vector<uint64_t>, std::less<>> had;
     std::vector<std::string> registry_prefixes;
 
     std::optional<uint64_t> option(std::string_view name) const;
+    bool has_had(std::string_view name, uint64_t digest) const;
+    void note_had(std::string_view name, uint64_t digest);
   };
   // One start of a member. `before` is null for its first report.
   struct Start {
