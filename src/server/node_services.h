@@ -19,10 +19,10 @@
 #include "raft/types.h"
 #include "replica/node_state.h"
 #include "server/awaited_moves.h"
-#include "server/client/settings/settings_progress.h"
 #include "server/client_memory.h"
 #include "server/diagnostics.h"
 #include "server/failed_logins.h"
+#include "server/settings_progress.h"
 #include "storage/store/store.h"
 
 namespace kvorum::command {

@@ -271,8 +271,8 @@ class Options(Case):
                 replies(server, [("AUTH", "a"), ("ACL", "SETUSER", "web", "off")])
                 replies(server, [("AUTH", "a"), ("RAFT", "BACKUP", "b")])
                 server.stop()
-                shutil.rmtree(server.dir / "data")
-                restore = ["restore", server.dir / "data-backups/b", "--data-dir", server.dir / "data"]
+                shutil.rmtree(data := server.dir / "data")
+                restore = ["restore", server.dir / "data-backups/b", "--data-dir", data]
                 subprocess.run([harness.binary(), *restore], check=True, capture_output=True)
                 for server.kind in ("kvorum", "redis"):
                     server.restart()

@@ -1,15 +1,5 @@
 // The cluster settings: the options that have one value for all members. Each is a row of this
 // table, and SettingsLedger has the one rule by which they change.
-//
-// A value is a string in the form below, which is part of the log. The default is always empty.
-//
-//   requirepass            the hashes of the password's spellings, one after the other
-//   user:<name>            acl::encode() of a user that was created at index 0
-//   maxmemory-policy       its name
-//   maxmemory              decimal
-//   cache.databases        CacheOptions with only the databases
-//   notify-keyspace-events Redis' letters in their normal form
-//   the two prefixes       packed strings, each without a final *
 #pragma once
 
 #include <map>
@@ -27,6 +17,15 @@
 
 namespace kvorum::command {
 
+// A value is a string in the form below, which is part of the log. The default is always empty.
+//
+//   requirepass            the hashes of the password's spellings, one after the other
+//   user:<name>            acl::encode() of a user that was created at index 0
+//   maxmemory-policy       its name
+//   maxmemory              decimal
+//   cache.databases        CacheOptions with only the databases
+//   notify-keyspace-events Redis' letters in their normal form
+//   the two prefixes       packed strings, each without a final *
 namespace setting {
 inline constexpr const char* kPassword = "requirepass";
 inline constexpr const char* kUser = "user:";

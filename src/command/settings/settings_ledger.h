@@ -1,12 +1,5 @@
 // SettingsLedger: the rule by which the members' options change the cluster settings. To tell an
 // edited option from an outdated one, the replicated state has digests of each member's options.
-//
-// - A single node's options apply at each start, except for the users.
-// - An edit applies as far as it is stricter, and in full once all voters have it.
-// - Leaving out an option is an edit to the default, if that is stricter or the option had set the
-//   value.
-// - A member's first report only sets what nobody has ever set. Unchanged options set nothing.
-// - An edit that only catches up with a credential that the cluster has had does not restore it.
 #pragma once
 
 #include <cstdint>
@@ -67,7 +60,13 @@ class SettingsLedger {
   // Of all members.
   std::set<std::string> registry_prefixes() const;
 
-  // Returns what the member's start changes in `current`, if this is the first report of its run.
+  // Returns what the member's start changes in `current`, if this is the first report of its run:
+  // - A single node's options apply at each start, except for the users.
+  // - An edit applies as far as it is stricter, and in full once all voters have it.
+  // - Leaving out an option is an edit to the default, if that is stricter or the option had set
+  //   the value.
+  // - A member's first report only sets what nobody has ever set. Unchanged options set nothing.
+  // - An edit that only catches up with a former credential does not restore it.
   Settings hear(const SettingsReport& report, const Settings& current,
                 const raft::Configuration& cluster);
   void note_command(const Settings& wanted);

@@ -100,7 +100,7 @@ void Users::refresh() {
   const uint64_t version = loop_.node.state.shared_version.load();
   const bool has_versions = loop_.node.state.feature_level.load().has_users_versions();
   if (version_) logins_.follow(*version_);
-  const uint32_t reported = loop_.node.settings_progress.reported.load();
+  const ReportForm reported = loop_.node.settings_progress.reported.load();
   const bool shares = loop_.feature_level().has_shared_password() && !joining;
   if (version == version_ && joining == preliminary_ && reported == reported_ &&
       shares == shares_password_ && loop_.config().server.requirepass == requirepass_ &&
@@ -147,8 +147,7 @@ void Users::refresh() {
 
 void Users::follow_password(acl::SharedPassword stored, const command::Settings& pending,
                             bool is_open) {
-  const bool had_password =
-      !(reported_ == 0 && accounts_.empty() ? stored : password_).hashes().empty();
+  const bool had_password = !(accounts_.empty() ? stored : password_).hashes().empty();
   password_ = std::move(stored);
   if (const auto edited = pending.find(command::setting::kPassword); edited != pending.end()) {
     password_.set(command::password_hashes_of(edited->second), 0);

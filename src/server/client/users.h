@@ -11,6 +11,7 @@
 
 #include "command/acl/shared_password.h"
 #include "command/acl/stored_users.h"
+#include "command/settings/setting_table.h"
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_parts.h"
 #include "server/client/recent_logins.h"
@@ -119,7 +120,7 @@ class Users {
   // What the accounts were made of.
   std::optional<uint64_t> version_;
   std::optional<uint64_t> users_version_;
-  uint32_t reported_ = 0;  // see SettingsProgress
+  ReportForm reported_ = ReportForm::kNone;
   std::string requirepass_;
   bool shares_password_ = false;
   command::acl::SharedPassword password_;  // as it is once the node's options are reported

@@ -14,7 +14,7 @@ from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, wait_level
 VERSION_1_0 = "a5265e36"
 POLICY = ["--maxmemory-policy", "allkeys-lru", "--maxmemory", "16kb"]
 WARNING = "maxmemory-policy allkeys-lru evicts nothing"
-CONFIRM = ("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "16kb")
+CONFIRM = ("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "16384")
 
 
 class Upgrade(caches.Case):
@@ -31,7 +31,7 @@ class Upgrade(caches.Case):
     def assert_held_back(self, server, starts=1):
         """It has every key and its whole history. Returns a client of database 0."""
         harness.wait_until(lambda: server.whole_log().count(WARNING) >= starts, "it warns")
-        self.assertIn("'CONFIG SET maxmemory-policy allkeys-lru maxmemory 16384'", server.whole_log())
+        self.assertIn(f"'{' '.join(CONFIRM)}'", server.whole_log())
         self.assertIn("'--cache.policy allkeys-lru'", server.whole_log())
         client = self.connect(server, 0)
         self.assertEqual(pools(client), {})

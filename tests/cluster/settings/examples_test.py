@@ -40,15 +40,16 @@ class Examples(unittest.TestCase):
             self.wait_logged(node, "eviction in all databases: allkeys-lru above 65536 bytes")
 
     def test_an_option_with_its_default_ends_eviction(self):
+        never = {"maxmemory-policy": "noeviction"}
         for size in (1, 3):
             cluster = self.enterContext(Members(size))
             node = cluster.nodes[-1]
             self.wait_logged(node, "no database evicts keys")
             call(node, (*SET, "maxmemory-policy", "allkeys-lru", "maxmemory", "64kb"))
-            cluster.launch(node, {"maxmemory-policy": "noeviction"})
+            cluster.launch(node, never)
             self.wait_logged(node, "no database evicts keys", 2)
             for each in cluster.nodes:
-                self.assertEqual(shown(each, "maxmemory-policy"), {"maxmemory-policy": "noeviction"})
+                self.assertEqual(shown(each, *never), never)
                 self.assertNotIn(b"cache_shared", call(each, ("INFO", "memory")))
 
     def test_an_edited_file_of_users_applies_at_the_first_restart(self):

@@ -20,7 +20,8 @@ def call(node, *commands):
 
 
 def shown(node, *names):
-    return {name: value.decode() for name, value in pairs(call(node, ("CONFIG", "GET", *names))).items()}
+    found = pairs(call(node, ("CONFIG", "GET", *names)))
+    return {name: value.decode() for name, value in found.items()}
 
 
 class Members(Cluster):

@@ -65,13 +65,14 @@ class Operator:
         if reply != "OK":
             assert "the data exceed maxmemory" in str(reply) and "maxmemory" not in wanted, reply
             return {}, set()
-        return wanted, logins_of(wanted, {}) | ({STRANGER} if wanted.get("requirepass") == "" else set())
+        return wanted, {STRANGER} if wanted.get("requirepass") == "" else logins_of(wanted, {})
 
     def change_user(self):
         name = self.random.choice(list(USERS))
         secret = self.random.choice([None, *USERS[name]])
         rules = ("SETUSER", name, "reset", "on", f">{secret}", "~*", "+@all")
-        call(self.random.choice(self.cluster.nodes), ("ACL", *(rules if secret else ("DELUSER", name))))
+        node = self.random.choice(self.cluster.nodes)
+        call(node, ("ACL", *(rules if secret else ("DELUSER", name))))
         return {}, {(name, secret)}
 
     def start(self, node, options, users):
@@ -80,7 +81,8 @@ class Operator:
         asked = {} if others else dict(options)
         for name in CHOICES:
             value = options.get(name)
-            if value != before.get(name) and all(each.options.get(name) == value for each in others):
+            all_agree = all(each.options.get(name) == value for each in others)
+            if all_agree and value != before.get(name):
                 asked[name] = value
         if "requirepass" in asked:
             granted |= logins_of(options, {}) or {STRANGER}

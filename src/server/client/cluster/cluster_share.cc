@@ -102,8 +102,8 @@ void ClusterShare::look_after() {
   refresh();
   receivers_.clear();  // links come and go
   surveys_.look_after();
-  if (loop_.context.number != 0) return;
   settings_.look_after();
+  if (loop_.context.number != 0) return;
   loop_.context.node.state.key_uses.set_has_peers(loop_.context.node.state.has_peers.load());
   tell_of_reads(1);
   dead_reporters_.look(reporters_);

@@ -13,12 +13,12 @@
 #include "base/string_hash.h"
 #include "server/client/cache/evictor.h"
 #include "server/client/cluster/cluster_parts.h"
+#include "server/client/cluster/cluster_settings.h"
 #include "server/client/cluster/dead_reporters.h"
 #include "server/client/cluster/subscriber_reports.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/messages/publisher.h"
 #include "server/client/own_writes.h"
-#include "server/client/settings/cluster_settings.h"
 
 namespace kvorum::server {
 

@@ -98,7 +98,7 @@ LoggedCommands earlier_commands(const NodeServices& node, storage::View& view, b
                                 const command::Settings& wanted) {
   const FeatureLevel level = view.applied_state().configuration->level;
   LoggedCommands commands;
-  if (node.settings_progress.reported.load() <= level.number()) {
+  if (node.settings_progress.reported.load() < report_form_of(level)) {
     add_users_command(node, view, commands);
     const std::string secrets = settings_of(node.settings.started())[setting::kSecret];
     if (level.has_secret_prefixes() && !level.has_settings() && !secrets.empty()) {
@@ -142,7 +142,7 @@ std::optional<acl::StoredUsers> users_after_earlier_edits(const NodeServices& no
   const command::UserSource source = user_source_of(config, node.settings.has_file());
   std::ifstream file(users_record_path(config));
   if (!file.is_open() || source == command::UserSource::kUnknown ||
-      node.settings_progress.reported.load() != 0 ||
+      node.settings_progress.reported.load() != ReportForm::kNone ||
       view.applied_state().configuration->members.size() != 1) {
     return std::nullopt;
   }

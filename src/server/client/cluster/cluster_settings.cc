@@ -1,4 +1,4 @@
-#include "server/client/settings/cluster_settings.h"
+#include "server/client/cluster/cluster_settings.h"
 
 #include <algorithm>
 #include <memory>
@@ -20,12 +20,6 @@ namespace kvorum::server {
 namespace setting = command::setting;
 
 namespace {
-
-template <class Number>
-void raise_to(std::atomic<Number>& highest, Number value) {
-  for (Number old = highest.load(); old < value && !highest.compare_exchange_weak(old, value);) {
-  }
-}
 
 // `read` gets a view that has whatever NodeState::shared_version counts.
 template <class Read>
@@ -72,7 +66,7 @@ void ClusterSettings::send_report() {
 
 void ClusterSettings::send(const command::Settings& wanted, const Session* session, Done done) {
   NodeServices& node = loop_.context.node;
-  SettingsProgress& progress = node.settings_progress;
+  const SettingsProgress& progress = node.settings_progress;
   FeatureLevel level;
   command::SettingsReport report;
   LoggedCommands commands;
@@ -83,28 +77,20 @@ void ClusterSettings::send(const command::Settings& wanted, const Session* sessi
     if (!level.has_settings()) {
       commands = earlier_commands(node, view, joins_, wanted);
     } else if (!command::SettingsLedger::read(view).knows(report.node) &&
-               (progress.reported.load() != 0 || has_earlier_start(node, view))) {
+               (progress.reported.load() != ReportForm::kNone || has_earlier_start(node, view))) {
       commands = earlier_commands(node, view, joins_, {});
     }
   });
-  {
-    const std::lock_guard lock(progress.mutex);
-    report.saves = progress.saves.load();
-    report.saved = progress.saved;
-  }
+  report.saves = saves_;
+  report.saved = saved_;
   report.wanted = wanted;
   if (level.has_settings()) commands.push_back({"settings", report.encode()});
   // The reply of the last command stands for all, unless an earlier one has failed.
   const auto error = std::make_shared<std::string>();
-  const auto finish = [&node, level, report = std::move(report), error,
+  const auto finish = [this, level, report = std::move(report), error,
                        then = std::move(done)](std::string_view reply) {
     if (!error->empty()) reply = *error;
-    if (!reply.starts_with('-')) {
-      update_earlier_record(node.settings.started(), level,
-                            report.saves > 0 ? report.saved : report.options);
-      raise_to(node.settings_progress.saves_reported, report.saves);
-      raise_to(node.settings_progress.reported, level.number() + 1);
-    }
+    if (!reply.starts_with('-')) note_reported(report, level);
     then(std::string(reply));
   };
   if (commands.empty()) return finish("+OK\r\n");
@@ -122,19 +108,34 @@ void ClusterSettings::send(const command::Settings& wanted, const Session* sessi
   }
 }
 
-Status ClusterSettings::note_saved_users() {
+void ClusterSettings::note_reported(const command::SettingsReport& report, FeatureLevel level) {
   NodeServices& node = loop_.context.node;
   SettingsProgress& progress = node.settings_progress;
-  {
-    const std::lock_guard lock(progress.mutex);
-    const auto users = read_configured_users(*node.settings.snapshot(), node.table);
-    if (!users) {
-      return fail("the users were written, but a restart would undo later changes to them: {}",
-                  users.error().message);
-    }
-    progress.saved = given_users(*users);
-    progress.saves.fetch_add(1);
+  if (level.has_settings() || report.saves == progress.saves.load()) {
+    update_earlier_record(node.settings.started(), level,
+                          report.saves > 0 ? report.saved : report.options);
   }
+  if (report.saves == saves_) {
+    saves_ = 0;
+    saved_.clear();
+  }
+  const ReportForm form = report_form_of(level);
+  for (ReportForm old = progress.reported.load(); old < form;) {
+    if (progress.reported.compare_exchange_weak(old, form)) break;
+  }
+}
+
+// The file is read after the save has got its number, so the highest number has the last content.
+Status ClusterSettings::note_saved_users() {
+  NodeServices& node = loop_.context.node;
+  const uint64_t number = node.settings_progress.saves.fetch_add(1) + 1;
+  const auto users = read_configured_users(*node.settings.snapshot(), node.table);
+  if (!users) {
+    return fail("the users were written, but a restart would undo later changes to them: {}",
+                users.error().message);
+  }
+  saves_ = number;
+  saved_ = given_users(*users);
   is_in_flight_ = false;  // later changes of the users must follow this report
   declare();
   return ok();
@@ -143,8 +144,8 @@ Status ClusterSettings::note_saved_users() {
 void ClusterSettings::look_after() {
   const replica::NodeState& state = loop_.context.node.state;
   if (!knows_the_cluster(state) || state.joining()) return;
-  declare();
-  if (!is_declared()) return;
+  if (loop_.context.number == 0 || saves_ != 0) declare();
+  if (loop_.context.number != 0 || !is_declared()) return;
   refresh();
   log_.look_after(values_, loop_.reader.view());
 }
@@ -154,13 +155,13 @@ void ClusterSettings::look_after() {
 command::Settings ClusterSettings::pending(storage::View& view) const {
   const NodeServices& node = loop_.context.node;
   const raft::Configuration cluster = *view.applied_state().configuration;
-  const uint32_t reported = node.settings_progress.reported.load();
-  if (node.state.joining() || (cluster.level.has_settings() && reported > cluster.level.number())) {
+  const ReportForm reported = node.settings_progress.reported.load();
+  if (node.state.joining() || reported == ReportForm::kOneCommand) {
     return {};
   }
   const command::Settings current = command::read_settings(view, /*with_users=*/true);
   command::Settings changes;
-  if (reported == 0)
+  if (reported == ReportForm::kNone)
     changes = command::SettingsLedger::read(view).hear(make_report(view), current, cluster);
   if (const auto users = users_after_earlier_edits(node, view)) {
     for (const auto& [name, value] : current) {

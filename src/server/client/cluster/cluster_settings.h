@@ -37,11 +37,10 @@ class ClusterSettings {
     if (!is_declared()) send_report();
   }
   bool is_declared() const {
-    const SettingsProgress& progress = loop_.context.node.settings_progress;
-    return progress.reported.load() > loop_.context.feature_level().number() &&
-           progress.saves_reported.load() == progress.saves.load();
+    return saves_ == 0 && loop_.context.node.settings_progress.reported.load() >=
+                              report_form_of(loop_.context.feature_level());
   }
-  // Call this regularly on loop 0.
+  // Call this regularly.
   void look_after();
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
@@ -68,14 +67,18 @@ class ClusterSettings {
   command::SettingsReport make_report(storage::View& view) const;
   void send_report();
   void send(const command::Settings& wanted, const Session* session, Done done);
+  void note_reported(const command::SettingsReport& report, FeatureLevel level);
   void pass_to_options();
   void update_loops(std::function<void()> done);
 
   ClusterParts& loop_;
   const bool joins_;
   bool is_in_flight_ = false;
+  // The number of this loop's last save until it is reported, and the users that the file had then.
+  uint64_t saves_ = 0;
+  command::Settings saved_;
   // The shared version, the progress and whether the node was joining, when `values_` were read.
-  std::optional<std::tuple<uint64_t, uint32_t, bool>> read_at_;
+  std::optional<std::tuple<uint64_t, ReportForm, bool>> read_at_;
   command::Settings values_;  // without the users
   SettingsLog log_;
 };

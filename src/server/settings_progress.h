@@ -1,0 +1,26 @@
+// SettingsProgress: what the cluster has heard from this run of the node. Shared by all loops.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "base/feature_level.h"
+
+namespace kvorum::server {
+
+// A start is reported again when a higher feature level gives it another form.
+enum class ReportForm : uint8_t { kNone, kUsersOnly, kSeparateCommands, kOneCommand };
+
+constexpr ReportForm report_form_of(FeatureLevel level) {
+  if (level.has_settings()) return ReportForm::kOneCommand;
+  return level.has_caches() ? ReportForm::kSeparateCommands : ReportForm::kUsersOnly;
+}
+
+struct SettingsProgress {
+  std::atomic<ReportForm> reported{ReportForm::kNone};
+  // A CONFIG SET below FeatureLevel::has_settings() is newer than the node's options.
+  std::atomic<bool> has_early_change{false};
+  std::atomic<uint64_t> saves{0};  // how often the node has saved or loaded its users
+};
+
+}  // namespace kvorum::server
