@@ -368,7 +368,8 @@ void add_watch(Rows& rows) {
                                   key_prefixes(FIELD(watch.history.versioned_prefixes))),
                   "Prefixes of the keys whose values and replaced values the history records, in "
                   "all databases. A final * is ignored, so * means all keys. Of other keys, the "
-                  "history records only the events. The list applies to the whole cluster."});
+                  "history records only the events, so an empty list keeps no values. The list "
+                  "applies to the whole cluster."});
   rows.push_back({"watch.history.secret_prefixes", "watch.history.secret_prefixes", "", kAtRunTime,
                   cluster_setting("watch.history.secret_prefixes",
                                   key_prefixes(FIELD(watch.history.secret_prefixes))),
