@@ -444,9 +444,8 @@ raft:
   #advertise_client: ""
 
   # Secret with which the members authenticate each other. Use a long, random text. If it is empty,
-  # no node may connect while server.requirepass is set, and only nodes on the same machine may
-  # connect while server.protected_mode is on. You can also set it with KVORUM_RAFT_SECRET or
-  # KVORUM_RAFT_SECRET_FILE.
+  # the members generate a secret. Once clients must log in, give a new member the reply of RAFT
+  # SECRET here. You can also set it with KVORUM_RAFT_SECRET or KVORUM_RAFT_SECRET_FILE.
   # CONFIG SET raft.secret
   #secret: ""
 
@@ -624,8 +623,8 @@ watch:
     #max_age: 86400
 
     # Prefixes of the keys whose values and replaced values the history records, in all databases. A
-    # final * is ignored, so * means all keys. Of other keys, the history records only the events.
-    # The list applies to the whole cluster.
+    # final * is ignored, so * means all keys. Of other keys, the history records only the events,
+    # so an empty list keeps no values. The list applies to the whole cluster.
     # CONFIG SET watch.history.versioned_prefixes
     #versioned_prefixes: []
 
