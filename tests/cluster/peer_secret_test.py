@@ -76,6 +76,35 @@ class GeneratedSecret(unittest.TestCase):
         shown += [(node.folder / "output").read_bytes() for node in cluster.nodes]
         self.assertFalse(any(secret.encode() in each for each in shown))
 
+    def test_a_member_that_has_missed_the_password_gives_nothing_away(self):
+        cluster, secret = self.cluster(3)
+        first, second, absent = cluster.nodes
+        absent.kill()
+        cluster.wait_leader()
+        first.call("ACL", "SETUSER", "default", ">pw")
+        first.kill()
+        second.kill()
+        absent.extra = ["--server.request-timeout-ms", "500"]
+        absent.start()
+        harness.wait_until(lambda: b"\nloading:0" in absent.call("INFO"), "it has loaded")
+        self.assertRaisesRegex(harness.ReplyError, "^CLUSTERDOWN", absent.call, "RAFT", "SECRET")
+        self.assertEqual([admits(absent, each) for each in ("", secret)], [False, True])
+
+    def test_a_member_that_cannot_read_its_secret_closes_the_port(self):
+        cluster, secret = self.cluster(3)
+        node = cluster.nodes[-1]
+        node.call("ACL", "SETUSER", "default", ">pw")
+        node.stop()
+        file = data_of(node) / "secret"
+        file.write_text(file.read_text().replace("agreed", "agrees"))
+        node.launch()
+        harness.wait_until(lambda: "the peer port is closed" in node.log(), "it says so")
+        self.assertFalse(admits(node, ""))
+        node.kill()
+        node.extra = ["--raft.secret", secret]
+        node.launch()
+        self.write_through(node, "it has brought the secret")
+
     def test_restarts_and_a_new_password_keep_the_cluster_together(self):
         cluster, _ = self.cluster(3)
         cluster.nodes[0].call("CONFIG", "SET", "requirepass", "pw")

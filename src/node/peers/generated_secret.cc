@@ -37,7 +37,7 @@ KeptSecret read_kept_secret(const std::string& folder, raft::NodeId node) {
   if (!lines) {
     log_warning("{} is damaged. If the other members refuse this node, give it raft.secret",
                 kept_secret_path(folder));
-    return {};
+    return {.text = {}, .is_damaged = true};
   }
   NamedValues values = named_values(*lines);
   if (values["node"] != fmt::format("{}", node)) return {};
@@ -82,6 +82,7 @@ void GeneratedSecret::offer() {
   if (!lead_ || lead_->term < offered_in_) return;
   if (!configured.empty() && configured != kept_.text) return;
   KeptSecret next = kept_;
+  next.is_damaged = false;
   if (next.text.empty()) next.text = peer::random_nonce();
   const std::string fingerprint = fingerprint_of(next.text);
   const auto has_it = [&](raft::NodeId member) {

@@ -2,9 +2,8 @@
 // every member keeps it in its data folder. It is in no entry, snapshot or backup. It is *agreed*
 // once all members have stored it, and only then may a member demand it. No I/O; one thread.
 //
-//   "secret?" term fingerprint agreed [secret]     from the leader, with the secret if it is
-//   lacking "secret" term fingerprint agreed [secret]      the answer, with an agreed secret that
-//   differs
+//   "secret?" term fingerprint agreed [secret]   from the leader; the secret if the member lacks it
+//   "secret" term fingerprint agreed [secret]    the answer; an agreed secret if it differs
 #pragma once
 
 #include <functional>
@@ -24,6 +23,7 @@ struct KeptSecret {
   // Until it is agreed, the last term in which this node has confirmed it. No leader of an earlier
   // term may replace it.
   raft::Term confirmed_in = {};
+  bool is_damaged = false;  // the node has had a secret, and cannot read it
   bool operator==(const KeptSecret&) const = default;
 };
 

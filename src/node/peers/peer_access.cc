@@ -9,6 +9,7 @@ peer::Access access_of(const Config& config) {
 
 peer::Access PeerAccess::Facts::access() const {
   peer::Access access = configured;
+  access.clients_need_password |= generated.is_damaged && needs_login && !has_certificates;
   if (!access.secret.empty() || generated.text.empty()) return access;
   // A member without the secret would be locked out. A member certificate proves enough.
   const bool may_demand = generated.is_agreed && !has_certificates;

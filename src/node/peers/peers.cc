@@ -111,7 +111,7 @@ void Peers::start() {
 
 void Peers::post_look() {
   identity_->post(&identity::Core::look);
-  if (users_known_.load()) note_users_known();
+  if (users_known_.load()) note_users_known(/*are_current=*/false);
   look_after_secret();
 }
 

@@ -106,15 +106,16 @@ void Peers::set_users_required(bool required) {
   });
   if (!begins || !trusts_strangers() || network_->port() == 0) return;
   log_warning(
-      "clients must log in, but the peer port needs no secret until all members run this version "
-      "and have answered the leader. Until then no node may join, and a program that reaches the "
-      "peer port can pose as a member");
+      "clients must log in, but the peer port needs no secret until the upgrade is finished and "
+      "all "
+      "members have answered the leader. Until then no node may join, and a program that reaches "
+      "the peer port can pose as a member. To close the port now, set raft.secret on all members");
 }
 
-// During a replay, the users are those of the past.
-void Peers::note_users_known() {
+// During a replay, the users are those of the past. A member may have missed later changes too.
+void Peers::note_users_known(bool are_current) {
   users_known_.store(true);
-  if (state_.loading.active()) return;
+  if (!are_current && (state_.loading.active() || state_.has_peers.load())) return;
   access_.change([](PeerAccess::Facts& facts) { facts.awaits_users = false; });
 }
 

@@ -279,7 +279,8 @@ void check(ClientContext& client, Args args) {
   ask_leader(client, args, replica::CompareStates{}, answer_change(client.reply_later()));
 }
 
-// Whoever has the secret can read and change everything, whatever rules the user has.
+// Whoever has the secret can read and change everything, whatever rules the user has. So the
+// command waits for a read point, which brings the newest users.
 void peer_secret(ClientContext& client, Args) {
   if (client.session().account->restricted() != nullptr) {
     return client.reply().error(
@@ -359,7 +360,7 @@ constexpr CommandSpec kRaftRows[] = {
               "O(N) where N is the number of members", "The members of the cluster", "", members),
     local_row(kLeaderAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
               "Add a node as a learner", "peer-address", add),
-    local_row(kServerAdmin.with(kLoadingStale), "raft|secret", 2, "7.0.0", "O(1)",
+    local_row(kServerAdmin.needs(command::Needs::kAllWrites), "raft|secret", 2, "7.0.0", "O(1)",
               "The peer secret that the cluster has generated", "", peer_secret),
     local_row(kLeaderAdmin, "raft|remove", 3, "7.0.0", "O(1), and as long as the change takes",
               "Remove a member", "id", change<replica::RemoveMember>),
