@@ -7,6 +7,7 @@
 #include "command/acl/shared_password.h"
 #include "command/batch.h"
 #include "command/parse.h"
+#include "command/settings/settings_ledger.h"
 #include "state/database.h"
 
 namespace kvorum::replica {
@@ -33,6 +34,10 @@ bool is_nodes_own(const command::BatchCommand& logged) {
   if (is("users") && args[1] == "PASSWORD" && args.size() == 3) {
     const auto report = command::acl::decode_password_report(args[2]);
     return report && !report->wanted;
+  }
+  if (is("settings")) {
+    const auto report = command::SettingsReport::decode(args[1]);
+    return report && report->wanted.empty();
   }
   if (is("users")) return args[1] == "INITIAL";
   if (is("renew")) return args[1].ends_with(kHeartbeatState);

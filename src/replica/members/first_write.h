@@ -30,8 +30,8 @@ struct WriteMark {
   std::string put_on(std::string_view lineage) const;
 };
 
-// False if the batch has only what nodes write without a client: subscriber counts, initial users,
-// the password that a node was started with, the results of health checks, and agents' heartbeats.
+// False if the batch has only what nodes write without a client: subscriber counts, the options
+// that a node was started with, the results of health checks, and agents' heartbeats.
 bool has_client_write(std::string_view batch);
 
 // For the leader: whether it may propose a client's write now. Changes the mark if necessary.
