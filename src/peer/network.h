@@ -58,9 +58,6 @@ struct NetworkOptions {
   std::chrono::milliseconds silence_max{5000};
   std::chrono::milliseconds backoff_min{20};
   std::chrono::milliseconds backoff_max{1000};
-  // The limit while nothing listens at a loopback address. A node that starts there with an empty
-  // data folder must hear of its cluster before it serves clients.
-  std::chrono::milliseconds loopback_backoff_max{20};
 };
 
 struct Greeting;
@@ -153,9 +150,6 @@ AskResult ask_member(const std::string& address, const std::string& secret,
                      const std::vector<std::string>& words, std::chrono::milliseconds timeout,
                      uint64_t oldest_version = kProtocolVersion,
                      const net::TlsContext* tls = nullptr);
-
-// Whether `host` is spelled as a loopback address.
-bool is_loopback(std::string_view host);
 
 // True if a node answers at `address`, even with a refusal or a demand for TLS. Blocks like
 // ask_member().

@@ -39,10 +39,6 @@ void give_up_after(int fd, std::chrono::milliseconds silence) {
 
 }  // namespace
 
-bool is_loopback(std::string_view host) {
-  return host.starts_with("127.") || host == "::1" || host == "[::1]" || host == "localhost";
-}
-
 Outgoing::Outgoing(NetworkContext& context, raft::NodeId peer, Purpose purpose,
                    std::function<void()> on_change)
     : context_(context),
@@ -120,11 +116,7 @@ void Outgoing::dial() {
 void Outgoing::connected(Result<net::Fd> socket) {
   if (!socket) {
     warn(fmt::format("can't reach node {}: {}", peer_, socket.error().message));
-    give_up();
-    if (purpose_ == Purpose::kLink && is_loopback(net::without_port(address_))) {
-      retry_.once(context_.options.loopback_backoff_max);
-    }
-    return;
+    return give_up();
   }
   give_up_after(socket->get(), context_.options.silence_max);
   answers_.emplace(kGreetingLimits);

@@ -60,10 +60,10 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   }
   if (!network) return tl::unexpected(network.error());
   peers->network_ = std::move(*network);
-  if (folder.is_new() && listed.empty() && peers->network_->port() != 0) {
-    peers->first_calls_.await(config);
-  }
   peers->self_ = advertised_member(config, folder.node(), peers->network_->port());
+  if (folder.is_new() && listed.empty() && peers->network_->port() != 0) {
+    peers->first_calls_.await(config, peers->self_.peer_address);
+  }
   peers->client_host_ = usual_client_host(config, peers->network_->port());
   peers->client_address_.store(std::make_shared<const std::string>(peers->self_.client_address));
   peers->stopped_path_ = path_of(folder.path(), identity::Save::File::kStopped);
@@ -105,7 +105,6 @@ void Peers::start() {
   if (state_.read_only.load()) return;
   if (asker_.access()->closed()) explain_closed_port();
   large_messages_->start();
-  first_calls_.accepting();
   network_->start();
 }
 
@@ -113,6 +112,7 @@ void Peers::post_look() {
   identity_->post(&identity::Core::look);
   if (users_known_.load()) note_users_known(/*are_current=*/false);
   look_after_secret();
+  first_calls_.expect(*members(), self_.id);
 }
 
 void Peers::stop() {
