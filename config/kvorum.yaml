@@ -629,7 +629,8 @@ watch:
     #versioned_prefixes: []
 
     # Prefixes of the keys whose values the history never records, even under
-    # watch.history.versioned_prefixes. A final * is ignored. The list applies to the whole cluster.
+    # watch.history.versioned_prefixes. A final * is ignored. An empty list makes no exception. The
+    # list applies to the whole cluster.
     # CONFIG SET watch.history.secret_prefixes
     #secret_prefixes: []
 

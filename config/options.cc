@@ -374,7 +374,8 @@ void add_watch(Rows& rows) {
                   cluster_setting("watch.history.secret_prefixes",
                                   key_prefixes(FIELD(watch.history.secret_prefixes))),
                   "Prefixes of the keys whose values the history never records, even under "
-                  "watch.history.versioned_prefixes. A final * is ignored. The list applies to "
+                  "watch.history.versioned_prefixes. A final * is ignored. An empty list makes no "
+                  "exception. The list applies to "
                   "the whole cluster."});
 }
 

@@ -189,7 +189,7 @@ class OneNode(unittest.TestCase):
                 client.call("CONFIG", "SET", NOTIFY, "Eg")
                 self.assertEqual(client.call("CONFIG", "GET", NOTIFY)[1], b"gE")
             with node.restart().client() as client:
-                self.assertEqual(client.call("CONFIG", "GET", NOTIFY)[1], b"gxE")
+                self.assertEqual(client.call("CONFIG", "GET", NOTIFY)[1], b"xE")
 
     def test_a_script_pays_for_the_patterns_that_it_compares(self):
         with harness.running("kvorum", "--scripts.max-steps", "1000000") as node:

@@ -49,7 +49,7 @@ class SettingsRule : public ::testing::Test {
   }
   void set(const std::string& name, const std::string& value) {
     values_[name] = value;
-    ledger_.note_command({{name, value}});
+    ledger_.note_command({{name, value}}, cluster_);
   }
   void hear(uint64_t node) {
     ledger_ = SettingsLedger::decode(ledger_.encode());
@@ -150,6 +150,69 @@ TEST_F(SettingsRule, RemovingAnExemptionIsNotStricter) {
   found(3, exempt);
   start(1, shared);
   EXPECT_EQ(values_, exempt);
+}
+
+TEST_F(SettingsRule, AnExemptionStaysAlsoWhileNothingEvicts) {
+  const Settings exempt{{kDatabases, databases_with({{0, {}}})}};
+  found(3, exempt);
+  start(1, {});
+  start(2, {{kDatabases, databases_with({{1, {}}})}});
+  EXPECT_EQ(values_, exempt);
+}
+
+TEST_F(SettingsRule, RewrittenOptionsDoNotUndoALaterCommand) {
+  const Settings cache{{kPolicy, "allkeys-lru"}, {kLimit, "100"}};
+  found(3, {});
+  for (uint64_t node = 1; node <= 3; ++node) {
+    reports_[node].rewritten = cache;
+    hear(node);
+  }
+  set(kPolicy, "");
+  set(kLimit, "");
+  for (const uint64_t node : {1U, 2U, 3U, 1U}) start(node, cache);
+  EXPECT_EQ(value(kPolicy) + value(kLimit), "");
+}
+
+TEST_F(SettingsRule, ANewMemberAddsNoUsersToAPassword) {
+  found(3, {{kPassword, "a"}});
+  join(4, {{"user:web", user_with("web", {"on", "nopass"})}});
+  EXPECT_EQ(values_, (Settings{{kPassword, "a"}}));
+}
+
+TEST_F(SettingsRule, AFileRevokesAlsoWhatACommandHasRevokedAndGrantedAgain) {
+  const std::string on = user_with("web", {"on"});
+  const std::string off = user_with("web", {"off"});
+  found(1, {{"user:web", on}});
+  values_["user:web"] = off;
+  start(1, {{"user:web", on}});
+  values_["user:web"] = on;
+  start(1, {{"user:web", off}});
+  EXPECT_EQ(value("user:web"), off);
+}
+
+TEST_F(SettingsRule, ASurvivorKeepsWhatItsClusterHad) {
+  const Settings options{{kPolicy, "allkeys-lru"}, {kPassword, "old"}};
+  found(3, options);
+  set(kPolicy, "");
+  set(kPassword, "new");
+  cluster_.members.resize(1);
+  cluster_.voters.resize(1);
+  start(1, options);
+  EXPECT_EQ(values_, (Settings{{kPolicy, ""}, {kPassword, "new"}}));
+}
+
+TEST_F(SettingsRule, AnEditLeavesTheOtherHalfOfAUserAsCommandsHaveMadeIt) {
+  const auto web = [](const acl::Rules& rules) { return user_with("web", rules); };
+  found(3, {{"user:web", web({"on", ">a", "+@all"})}});
+  values_["user:web"] = web({"off", ">b", "+@all"});
+  start(1, {{"user:web", web({"on", ">a", "+get", "+set"})}});
+  EXPECT_EQ(value("user:web"), web({"off", ">b", "+get", "+set"}));
+  values_["user:web"] = web({"off", ">b", "+get"});
+  start(1, {{"user:web", web({"on", ">c", "+get", "+set"})}});
+  EXPECT_EQ(value("user:web"), web({"on", ">c", "+get"}));
+  values_["user:web"] = "";
+  start(1, {{"user:web", web({"on", ">c"})}});
+  EXPECT_EQ(value("user:web"), "");
 }
 
 TEST_F(SettingsRule, AnOvertakenPasswordDoesNotReturn) {

@@ -73,6 +73,8 @@ std::string stricter_databases(std::string_view first, std::string_view second,
     const CacheLimit before = other.limit_of(entry.database);
     const bool stays =
         one.own_limit(entry.database) != nullptr && other.own_limit(entry.database) != nullptr;
+    // Without its exemption, a database would follow the next shared policy.
+    if (!before.evicts() && one.own_limit(entry.database) == nullptr) return false;
     return !limit.evicts() || (stays && before.evicts() && limit.max_bytes >= before.max_bytes &&
                                reach_of(limit.policy) <= reach_of(before.policy));
   };

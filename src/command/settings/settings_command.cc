@@ -17,8 +17,8 @@ bool changes_caches(const Settings& changes) {
   return changed_cache_options({}, changes) != CacheOptions();
 }
 
-// A limit that nobody has named now may be a memory budget, or long forgotten. So keys that could
-// not be evicted so far must fit into it.
+// A limit that nobody has named now may be a memory budget, or long forgotten. So keys that were
+// safe so far must fit into it.
 Status check_new_victims(Keyspace& keys, const CacheRules& before, const CacheRules& after) {
   const CacheLimit limit = after.shared_limit();
   if (!limit.evicts()) return ok();
@@ -29,6 +29,7 @@ Status check_new_victims(Keyspace& keys, const CacheRules& before, const CacheRu
     sharing.push_back(database);
     const CacheLimit old = before.limit_of(database);
     offers_more |= !old.evicts() || before.own_limit(database) != nullptr ||
+                   limit.max_bytes < old.max_bytes ||
                    (is_volatile(old.policy) && !is_volatile(limit.policy));
   }
   if (!offers_more || !count_exceeds(keys, sharing, limit.max_bytes)) return ok();
@@ -80,11 +81,17 @@ Status change_others(Keyspace& keys, const Settings& changes, bool by_command) {
 // A part of a start that is refused is left out. The member then logs the difference.
 void hear_member(Keyspace& keys, SettingsLedger& ledger, const SettingsReport& report) {
   const Settings current = read_settings(keys.view(), /*with_users=*/true);
+  const bool is_new = ledger.is_edited(report, setting::kPolicy) ||
+                      ledger.is_edited(report, setting::kLimit) ||
+                      ledger.is_edited(report, setting::kDatabases);
   const Settings changes = ledger.hear(report, current, *keys.view().applied_state().configuration);
-  const std::string_view limit =
-      setting_in(changes.contains(setting::kLimit) ? changes : current, setting::kLimit);
+  // Only new options that declare the whole cache are a decision to evict.
+  const auto names = [&](const char* name) {
+    return setting_in(report.options, name) ==
+           setting_in(changes.contains(name) ? changes : current, name);
+  };
   static_cast<void>(
-      change_caches(keys, changes, setting_in(report.options, setting::kLimit) == limit));
+      change_caches(keys, changes, is_new && names(setting::kPolicy) && names(setting::kLimit)));
   static_cast<void>(change_others(keys, changes, /*by_command=*/false));
 }
 
@@ -98,7 +105,7 @@ void change_settings(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
       change_caches(keys, wanted, wanted.contains(setting::kLimit)).and_then([&] {
         return change_others(keys, wanted, /*by_command=*/true);
       });
-  if (changed) ledger.note_command(wanted);
+  if (changed) ledger.note_command(wanted, *keys.view().applied_state().configuration);
   protect_registry(keys, ledger, changed && changes_caches(wanted));
   keys.put_element(SettingsLedger::row(), ledger.encode());
   changed ? reply.ok() : reply.error(changed.error().message);

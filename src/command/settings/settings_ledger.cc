@@ -15,13 +15,38 @@ namespace {
 constexpr size_t kHadNamesMax = 1 << 14;
 constexpr size_t kHadVersionsMax = 32;
 
-uint64_t setting_digest(std::string_view name, std::string_view value) {
+// In a user's digest, these bits stand for how it logs in, and the others for what it may do.
+constexpr uint64_t kLoginBits = 0xffff'ffff;
+
+uint64_t text_digest(std::string_view name, std::string_view value) {
   std::string text;
   ByteWriter(text).string(name);
   const std::string hash = acl::hash_password(text.append(value));
   uint64_t digest = 0;
   std::from_chars(hash.data(), hash.data() + 2 * sizeof(digest), digest, 16);
   return digest;
+}
+
+uint64_t setting_digest(std::string_view name, std::string_view value) {
+  if (!is_user_setting(name) || value.empty()) return text_digest(name, value);
+  acl::User login = acl::decode_user(value);
+  const acl::User rules{.selectors = std::exchange(login.selectors, acl::User().selectors)};
+  return (text_digest(name, acl::encode(login)) & kLoginBits) |
+         (text_digest(name, acl::encode(rules)) & ~kLoginBits);
+}
+
+// The half of a user that an edit leaves alone stays as commands have made it. So an edit of the
+// rules restores no password, and no user. `edited` has the bits in which the digests differ.
+std::string edited_user(std::string_view now, std::string_view wanted, uint64_t edited) {
+  acl::User user = acl::decode_user(wanted);
+  if (now.empty()) {
+    const bool stays_removed = (edited & kLoginBits) == 0 && user.name != acl::kDefaultUser;
+    return std::string(stays_removed ? now : wanted);
+  }
+  acl::User stored = acl::decode_user(now);
+  if ((edited & ~kLoginBits) != 0) stored.selectors = user.selectors;
+  user.selectors = stored.selectors;
+  return acl::encode((edited & kLoginBits) != 0 ? user : stored);
 }
 
 bool is_cluster_member(const raft::Configuration& cluster, uint64_t node) {
@@ -60,6 +85,7 @@ std::string SettingsReport::encode() const {
   write_prefixes(writer, registry_prefixes);
   writer.varint(saves);
   write_settings(writer, saved);
+  write_settings(writer, rewritten);
   write_settings(writer, wanted);
   return bytes;
 }
@@ -72,6 +98,7 @@ std::optional<SettingsReport> SettingsReport::decode(std::string_view bytes) {
   report.registry_prefixes = read_prefixes(reader);
   report.saves = reader.varint();
   const bool valid = read_settings_into(reader, report.saved) &&
+                     read_settings_into(reader, report.rewritten) &&
                      read_settings_into(reader, report.wanted) && reader.ok() && reader.done();
   return valid ? std::optional(std::move(report)) : std::nullopt;
 }
@@ -93,6 +120,7 @@ SettingsLedger SettingsLedger::decode(std::string_view bytes) {
   SettingsLedger ledger;
   ByteReader reader(bytes);
   for (std::string& name : read_prefixes(reader)) ledger.by_option_.insert(std::move(name));
+  for (std::string& name : read_prefixes(reader)) ledger.shared_.insert(std::move(name));
   while (reader.ok() && !reader.done()) {
     Member& member = ledger.members_[reader.varint()];
     member.run = reader.varint();
@@ -116,6 +144,7 @@ std::string SettingsLedger::encode() const {
   std::string bytes;
   ByteWriter writer(bytes);
   write_prefixes(writer, {by_option_.begin(), by_option_.end()});
+  write_prefixes(writer, {shared_.begin(), shared_.end()});
   for (const auto& [node, member] : members_) {
     writer.varint(node);
     writer.varint(member.run);
@@ -157,8 +186,8 @@ bool SettingsLedger::Member::has_had(std::string_view name, uint64_t digest) con
 
 void SettingsLedger::Member::note_had(std::string_view name, uint64_t digest) {
   if (option(name) == digest || has_had(name, digest)) return;
-  // The password comes first, and stays.
-  if (had.size() >= kHadNamesMax && !had.contains(name)) had.erase(std::prev(had.end()));
+  if (had.size() >= kHadNamesMax && is_user_setting(name) && !had.contains(name))
+    had.erase(had.lower_bound(setting::kUser));
   std::vector<uint64_t>& digests = had[std::string(name)];
   if (digests.size() == kHadVersionsMax) digests.erase(digests.begin());
   digests.push_back(digest);
@@ -174,6 +203,9 @@ Settings SettingsLedger::hear(const SettingsReport& report, const Settings& curr
   const bool starts = known == members_.end() || known->second.run != report.run;
   Settings changes = starts ? hear_start(report, current, cluster) : Settings();
   hear_save(report);
+  for (const auto& [name, value] : report.rewritten) {
+    members_[report.node].note_had(name, setting_digest(name, value));
+  }
   return changes;
 }
 
@@ -210,16 +242,15 @@ Settings SettingsLedger::hear_start(const SettingsReport& report, const Settings
     std::optional<std::string> value = decide(start, name);
     if (!value) continue;
     const bool is_own = !value->empty() && *value == setting_in(report.options, name);
-    by_option_.erase(name);
-    if (is_own) by_option_.insert(name);
+    note_origin(name, is_own, cluster);
+    note_credential(name, setting_in(report.options, name), report.node);
     if (*value == setting_in(current, name)) continue;
-    note_credential(name, *value, report.node);
     changes[name] = *std::move(value);
   }
   // The next edit may only catch up with what the cluster has now.
-  for (const auto& [name, value] : current) {
-    if (changes.contains(name) || value.empty() || !find_setting(name)->is_credential) continue;
-    now.note_had(name, setting_digest(name, value));
+  const std::string_view password = setting_in(current, setting::kPassword);
+  if (!password.empty() && !changes.contains(setting::kPassword)) {
+    now.note_had(setting::kPassword, setting_digest(setting::kPassword, password));
   }
   members_[report.node] = std::move(now);
   return changes;
@@ -229,19 +260,26 @@ std::optional<std::string> SettingsLedger::decide(const Start& start,
                                                   const std::string& name) const {
   const SettingRow& row = *find_setting(name);
   const bool is_given = start.report.options.contains(name);
-  const std::string wanted(setting_in(start.report.options, name));
+  std::string wanted(setting_in(start.report.options, name));
   const std::string_view value = setting_in(start.current, name);
   const bool is_alone = start.cluster.members.size() == 1;
-  const bool follows_options = is_alone && !start.report.is_late && !is_user_setting(name);
+  const bool follows_options = is_alone && !start.report.is_late && !is_user_setting(name) &&
+                               (start.before == nullptr || !shared_.contains(name));
   if (follows_options && is_given) return wanted;
   const uint64_t digest = setting_digest(name, wanted);
   if (start.before == nullptr) {
     if (is_alone && start.report.imposes_users && is_user_setting(name)) return wanted;
-    if (was_ever_set(start.current, name)) return std::nullopt;
+    // Users would be more ways in, if the cluster has a password.
+    const bool adds_logins = is_user_setting(name) && !is_alone &&
+                             !setting_in(start.current, setting::kPassword).empty();
+    if (adds_logins || was_ever_set(start.current, name)) return std::nullopt;
   } else if (is_given) {
     if (start.before->option(name) == digest) return std::nullopt;
     const bool is_overtaken = start.before->has_had(name, digest);
     if (is_overtaken && row.stricter(value, wanted, start.current) != wanted) return std::nullopt;
+    if (const auto before = start.before->option(name); before && is_user_setting(name)) {
+      wanted = edited_user(value, wanted, *before ^ digest);
+    }
   } else {
     const bool is_its_value = start.before->option(name) == setting_digest(name, value);
     const bool is_stricter = row.stricter("", value, start.current).empty();
@@ -280,6 +318,7 @@ void SettingsLedger::hear_save(const SettingsReport& report) {
     const auto old = before.find(name);
     if (old != before.end() && old->second == digest) continue;
     by_option_.insert(name);
+    member.had.erase(name);
     note_credential(name, value, report.node);
   }
   for (const auto& [name, digest] : before) {
@@ -287,13 +326,29 @@ void SettingsLedger::hear_save(const SettingsReport& report) {
       member.options[name] = digest;
     } else if (!member.options.contains(name)) {
       by_option_.erase(name);
+      member.had.erase(name);
     }
   }
 }
 
-void SettingsLedger::note_command(const Settings& wanted) {
+bool SettingsLedger::is_edited(const SettingsReport& report, std::string_view name) const {
+  const auto member = members_.find(report.node);
+  if (!report.options.contains(name)) return false;
+  return member == members_.end() ||
+         member->second.option(name) != setting_digest(name, setting_in(report.options, name));
+}
+
+void SettingsLedger::note_origin(const std::string& name, bool by_option,
+                                 const raft::Configuration& cluster) {
+  by_option_.erase(name);
+  shared_.erase(name);
+  if (by_option) by_option_.insert(name);
+  if (cluster.members.size() > 1 && !is_user_setting(name)) shared_.insert(name);
+}
+
+void SettingsLedger::note_command(const Settings& wanted, const raft::Configuration& cluster) {
   for (const auto& [name, value] : wanted) {
-    by_option_.erase(name);
+    note_origin(name, /*by_option=*/false, cluster);
     note_credential(name, value, 0);
   }
 }

@@ -25,7 +25,7 @@ enum class UserSource : uint8_t {
 };
 
 //   report   = node run is_late imposes_users source options:settings prefixes saves saved:settings
-//              wanted:settings
+//              rewritten:settings wanted:settings
 //   settings = count (name:string value:string)*
 // Numbers are varints.
 struct SettingsReport {
@@ -40,13 +40,14 @@ struct SettingsReport {
   // How often the node has saved or loaded its users since the start, and what its file has now.
   uint64_t saves = 0;
   Settings saved = {};
-  Settings wanted = {};  // by CONFIG SET
+  Settings rewritten = {};  // the other settings, when CONFIG REWRITE ran
+  Settings wanted = {};     // by CONFIG SET
 
   std::string encode() const;
   static std::optional<SettingsReport> decode(std::string_view bytes);
 };
 
-//   kAfterBodies "O" -> count by_option:string* member*
+//   kAfterBodies "O" -> count by_option:string* count shared:string* member*
 //   member = node run saves source count (name:string digest)* count had* prefixes
 //   had    = name:string count digest*
 class SettingsLedger {
@@ -61,15 +62,18 @@ class SettingsLedger {
   std::set<std::string> registry_prefixes() const;
 
   // Returns what the member's start changes in `current`, if this is the first report of its run:
-  // - A single node's options apply at each start, except for the users.
+  // - A single node's options apply at each start, except for the users, and except over a value
+  //   that it has had together with other members.
   // - An edit applies as far as it is stricter, and in full once all voters have it.
   // - Leaving out an option is an edit to the default, if that is stricter or the option had set
   //   the value.
   // - A member's first report only sets what nobody has ever set. Unchanged options set nothing.
-  // - An edit that only catches up with a former credential does not restore it.
+  // - An edit that only catches up with a former value does not restore it.
   Settings hear(const SettingsReport& report, const Settings& current,
                 const raft::Configuration& cluster);
-  void note_command(const Settings& wanted);
+  // Whether hear() would take this option as new.
+  bool is_edited(const SettingsReport& report, std::string_view name) const;
+  void note_command(const Settings& wanted, const raft::Configuration& cluster);
 
  private:
   struct Member {
@@ -77,8 +81,9 @@ class SettingsLedger {
     uint64_t saves = 0;
     UserSource source = UserSource::kUnknown;
     std::map<std::string, uint64_t, std::less<>> options;
-    // The cluster's credentials, the newest last: its passwords since this member's start, and the
-    // versions of a user since this member's last edit of that user.
+    // What its options may catch up with, the newest last. Since its start: the cluster's
+    // passwords, and what it has rewritten. Since its last edit of a user: the versions in other
+    // members' files.
     std::map<std::string, std::vector<uint64_t>, std::less<>> had;
     std::vector<std::string> registry_prefixes;
 
@@ -100,9 +105,11 @@ class SettingsLedger {
   std::optional<std::string> decide(const Start& start, const std::string& name) const;
   bool do_voters_agree(const Start& start, std::string_view name) const;
   void hear_save(const SettingsReport& report);
+  void note_origin(const std::string& name, bool by_option, const raft::Configuration& cluster);
   void note_credential(std::string_view name, std::string_view value, uint64_t except);
 
   std::set<std::string, std::less<>> by_option_;  // the settings whose value an option has set
+  std::set<std::string, std::less<>> shared_;     // those that were set for several members
   std::map<uint64_t, Member> members_;
 };
 

@@ -9,11 +9,9 @@
 #include "config/client_ports.h"
 #include "net/connection.h"
 #include "server/client/affected_requests.h"
-#include "server/client/auditing.h"
 #include "server/client/client_lines.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/disk_admission.h"
 #include "server/client/loops.h"
 #include "server/client/read_rules.h"
 #include "server/client/renamed_commands.h"
@@ -51,11 +49,6 @@ void add_configured_protection(acl::User& user, const Config& config, const Node
   user.password_hashes = std::move(wanted.password_hashes);
 }
 
-void forget_login(Session& session) {
-  session.login.recent.reset();
-  session.login.authenticated = session.login.let_in = false;
-}
-
 bool see_the_same(const Account& one, const Account& other) {
   return acl::covers(one.readable, other.readable) && acl::covers(other.readable, one.readable);
 }
@@ -66,20 +59,6 @@ std::vector<std::string> certified_users(const Session& session, const Config& c
   return session.connection->certified_names(field == CertificateUser::kUri
                                                  ? net::CertificateField::kUri
                                                  : net::CertificateField::kCommonName);
-}
-
-std::string database_rules_too_early() {
-  return fmt::format(
-      "ERR users with rules for databases need feature level {}: upgrade every member of the "
-      "cluster first",
-      acl::kDatabaseRules);
-}
-
-Status old_password_would_stay() {
-  return fail(
-      "ERR the old password would stay valid, because requirepass is separate from the passwords "
-      "of the default user. Run ACL SETUSER default >new, then CONFIG SET requirepass \"\", then "
-      "ACL SETUSER default resetpass >new. Also remove requirepass from the file or the flags");
 }
 
 // For PortPolicy::Login::kPassword. It may see no key.
@@ -123,8 +102,9 @@ void Users::refresh() {
   reported_ = reported;
   shares_password_ = shares;
   requirepass_ = loop_.config().server.requirepass;
-  stored = stored.empty() ? loop_.node.initial_users
-                          : command::changed_users(std::move(stored), pending);
+  const bool has_only_own = stored.empty() && reported != ReportForm::kOneCommand;
+  stored =
+      has_only_own ? loop_.node.initial_users : command::changed_users(std::move(stored), pending);
   follow_password(std::move(password), pending, acl::needs_no_login(stored));
   stored.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
   std::erase_if(accounts_,
@@ -505,26 +485,7 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
   loop_.number == 0 ? add(loop_) : loop_.loops.post_to<LoopContext>(0, std::move(add));
 }
 
-// Changes
-
-Status Users::check_requirepass(std::string_view password) const {
-  if (!loop_.config().redis.replaced || password.empty()) return ok();
-  acl::User stored = acl::decode_user(stored_.find(acl::kDefaultUser)->second);
-  std::erase(stored.password_hashes, acl::hash_password(password));
-  return stored.password_hashes.empty() ? ok() : old_password_would_stay();
-}
-
-Status Users::check_passwords(const acl::User& changed) const {
-  if (!loop_.config().redis.replaced || changed.name != acl::kDefaultUser) return ok();
-  const acl::PasswordHashes hashes = password_hashes();
-  const bool keeps = hashes.empty() || std::ranges::count(changed.password_hashes, hashes[0]) > 0;
-  return keeps ? ok() : old_password_would_stay();
-}
-
-bool Users::can_log(command::Args change) const {
-  const FeatureLevel needed = level_of(*loop_.node.table.find(change), change);
-  return loop_.node.state.feature_level.load().allows(needed);
-}
+// Looking after
 
 // Below the feature level, the others do not share their password.
 void Users::warn_if_others_have_password() {
@@ -551,49 +512,6 @@ void Users::look_after() {
   if (loop_.number == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
     warn_if_others_have_password();
   }
-}
-
-void Users::change(ClientContext& client, std::string_view kind,
-                   const std::vector<std::string>& words) {
-  std::vector<std::string_view> args{"users", kind};
-  args.insert(args.end(), words.begin(), words.end());
-  size_t bytes = 0;
-  for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
-  if (!disk_admits_users(loop_.node.state, bytes)) {
-    return client.reply().error(why_writes_are_refused(loop_.node.state));
-  }
-  const std::string_view too_long =
-      length_refusal(bytes, loop_.config(), loop_.node.state.feature_level.load());
-  if (!too_long.empty()) return client.reply().error(too_long);
-  const auto is_limited = [](const auto& account) {
-    return account.second->user.limits_databases();
-  };
-  const bool has_early_users =
-      !loop_.feature_level().has_database_rules() && std::ranges::any_of(accounts_, is_limited);
-  if (!can_log(args) || has_early_users) return client.reply().error(database_rules_too_early());
-  parts_.cluster.settings().declare_now();  // the options must not undo this change
-  Session& session = client.session();
-  const RequestId request = client.reply_later().request();
-  if (session.login.recent != nullptr) session.login.recent->changes_users = true;
-  writes_.sign(logged_author(loop_.node, session));
-  writes_.set_caller(caller_of(session));
-  writes_.add({.slot = session.slot,
-               .session_id = session.id,
-               .changes_users = true,
-               .request = request.number},
-              session.protocol, args);
-}
-
-void Users::change_answered(Session& session, std::string_view reply) {
-  if (session.login.recent == nullptr) return;
-  session.login.recent->changes_users = false;
-  if (!reply.starts_with('-')) return session.login.recent.reset();
-  const acl::Caller caller = acl::Caller::decode(session.login.recent->caller);
-  if (caller.may_log_in_as(session.account->user)) return;
-  // The rest of its transaction is still to be run.
-  forget_login(session);
-  session.account = std::make_shared<const Account>();
-  session.closing = true;
 }
 
 }  // namespace kvorum::server

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -92,10 +93,15 @@ class Users {
   // Whether `requirepass` is the cluster's, instead of this node's option.
   bool shares_password() const { return shares_password_; }
   // Sends a command of command/acl/stored_users.h, and replies once it is applied.
-  void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words);
+  void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words,
+              std::function<void()> succeeded = {});
+  // Call this with the reply of each change, and then the next one if the session still exists.
+  void change_ended(uint64_t session_id, std::string_view reply);
   void change_answered(Session& session, std::string_view reply);
 
  private:
+  static void forget_login(Session& session);
+  static std::string database_rules_too_early();
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
   void apply_options(command::acl::User& user) const;
   // `by_cluster`: the replicated state has changed, and not only an option of this node.
@@ -129,6 +135,7 @@ class Users {
 
   RecentLogins logins_;
   Accounts accounts_;
+  std::map<uint64_t, std::function<void()>> after_change_;                     // by session
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
   Monotonic next_question_{0};             // about the passwords of the other members
   std::atomic<size_t> denials_queued_{0};  // on their way to loop 0

@@ -81,8 +81,10 @@ void acl_load(ClientContext& client, Args) {
   if (users->empty()) return client.reply().error(kNoUsersFile);
   std::vector<std::string> words;
   for (const auto& [name, user] : *users) words.push_back(user);
-  client.loop().users().change(client, "REPLACE", words);
-  static_cast<void>(client.loop().cluster().settings().note_saved_users());  // it was just read
+  ClusterSettings& settings = client.loop().cluster().settings();
+  client.loop().users().change(client, "REPLACE", words, [&settings, loaded = *users] {
+    settings.note_loaded_users(loaded);
+  });
 }
 
 void acl_save(ClientContext& client, Args) {

@@ -161,6 +161,7 @@ Status rewrite_options(ClientContext& client) {
 
 void config_rewrite(ClientContext& client, Args args) {
   const Status status = rewrite_options(client);
+  if (status) client.loop().cluster().settings().note_rewrite();
   const AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kOption,
                                args, {});
   status ? audited.note("changed") : audited.note_error(status.error().message);

@@ -39,6 +39,19 @@ class Examples(unittest.TestCase):
         for node in cluster.nodes:
             self.wait_logged(node, "eviction in all databases: allkeys-lru above 65536 bytes")
 
+    def test_a_restart_with_unchanged_options_evicts_no_key_that_was_safe(self):
+        for options, change in (
+            ({"maxmemory": "64kb"}, ("maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")),
+            ({"maxmemory": "64kb", "maxmemory-policy": "allkeys-lru"}, ("maxmemory", "0")),
+        ):
+            cluster = self.enterContext(Members(1, options))
+            (node,) = cluster.nodes
+            self.assertEqual(call(node, (*SET, *change), ("MSET", *ORDERS)), "OK")
+            before = shown(node, "maxmemory", "maxmemory-policy")
+            cluster.launch(node, options)
+            self.wait_logged(node, "this node's maxmemory differs")
+            self.assertEqual((shown(node, *before), call(node, ("DBSIZE",))), (before, 100))
+
     def test_an_option_with_its_default_ends_eviction(self):
         never = {"maxmemory-policy": "noeviction"}
         for size in (1, 3):
@@ -65,6 +78,21 @@ class Examples(unittest.TestCase):
         for node in cluster.nodes:
             works = [login for login in tried if logs_in(node, *login)]
             self.assertEqual(works, [("web", "new"), ("added", "c")])
+
+    def test_a_load_that_has_failed_does_not_hide_the_edit(self):
+        cluster = self.enterContext(Members(3, {"server.request-timeout-ms": "2000"}, {"web": "a"}))
+        *others, node = cluster.nodes
+        for other in others:
+            other.kill()
+        harness.wait_until(lambda: b"raft_leader_id:0\r" in call(node, ("INFO",)), "it is alone")
+        users = node.folder / "users"
+        users.write_text(users.read_text().splitlines()[0])
+        self.assertRegex(str(call(node, ("ACL", "LOAD"))), "^CLUSTERDOWN")
+        cluster.restart_dead()
+        cluster.settle(node)
+        self.assertTrue(logs_in(node, "web", "a"))
+        cluster.launch(node)
+        self.assertFalse(any(logs_in(each, "web", "a") for each in cluster.nodes))
 
     def test_an_edit_protects_a_member_that_has_no_leader(self):
         cluster = self.enterContext(Members(3, {"requirepass": "old"}, {"web": "a"}))

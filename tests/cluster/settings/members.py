@@ -5,7 +5,7 @@ import subprocess
 from tests.clients import harness
 from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster, pairs
 
-COMMON = [*SMALL, "--raft.secret", "between the members", "--server.request-timeout-ms", "30000"]
+COMMON = [*SMALL, "--raft.secret", "between the members"]
 OBSERVER = ("observer", "sees")
 
 
@@ -51,7 +51,7 @@ class Members(Cluster):
         lines += [f"user {name} on >{secret} ~* +@all" for name, secret in node.users.items()]
         (node.folder / "users").write_text("\n".join(lines))
         node.extra = [*COMMON, "--acl.file", str(node.folder / "users")]
-        for name, value in node.options.items():
+        for name, value in ({"server.request-timeout-ms": "30000"} | node.options).items():
             node.extra += [f"--{name}", value]
         node.start()
         self.settle(node, *self.nodes)

@@ -83,6 +83,7 @@ void ClusterSettings::send(const command::Settings& wanted, const Session* sessi
   });
   report.saves = saves_;
   report.saved = saved_;
+  report.rewritten = rewritten_;
   report.wanted = wanted;
   if (level.has_settings()) commands.push_back({"settings", report.encode()});
   // The reply of the last command stands for all, unless an earlier one has failed.
@@ -115,11 +116,14 @@ void ClusterSettings::note_reported(const command::SettingsReport& report, Featu
     update_earlier_record(node.settings.started(), level,
                           report.saves > 0 ? report.saved : report.options);
   }
-  if (report.saves == saves_) {
+  const ReportForm form = report_form_of(level);
+  if (report.saves == saves_ && report.rewritten == rewritten_)
+    notes_reported_ = std::max(notes_reported_, form);
+  if (notes_reported_ == ReportForm::kOneCommand) {
     saves_ = 0;
     saved_.clear();
+    rewritten_.clear();
   }
-  const ReportForm form = report_form_of(level);
   for (ReportForm old = progress.reported.load(); old < form;) {
     if (progress.reported.compare_exchange_weak(old, form)) break;
   }
@@ -136,15 +140,33 @@ Status ClusterSettings::note_saved_users() {
   }
   saves_ = number;
   saved_ = given_users(*users);
-  is_in_flight_ = false;  // later changes of the users must follow this report
+  renew_report();
   declare();
   return ok();
+}
+
+void ClusterSettings::note_loaded_users(const command::acl::StoredUsers& users) {
+  saves_ = loop_.context.node.settings_progress.saves.fetch_add(1) + 1;
+  saved_ = given_users(users);
+  renew_report();
+}
+
+void ClusterSettings::note_rewrite() {
+  rewritten_ = settings_of(loop_.context.config());
+  renew_report();
+  declare();
+}
+
+// Later changes must follow the new report, so it does not wait for one that is in flight.
+void ClusterSettings::renew_report() {
+  notes_reported_ = ReportForm::kNone;
+  is_in_flight_ = false;
 }
 
 void ClusterSettings::look_after() {
   const replica::NodeState& state = loop_.context.node.state;
   if (!knows_the_cluster(state) || state.joining()) return;
-  if (loop_.context.number == 0 || saves_ != 0) declare();
+  if (loop_.context.number == 0 || notes_reported_ != ReportForm::kOneCommand) declare();
   if (loop_.context.number != 0 || !is_declared()) return;
   refresh();
   log_.look_after(values_, loop_.reader.view());

@@ -3,6 +3,7 @@
 // options, so an older value never replaces a newer one. Used by the loop's thread only.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -37,8 +38,8 @@ class ClusterSettings {
     if (!is_declared()) send_report();
   }
   bool is_declared() const {
-    return saves_ == 0 && loop_.context.node.settings_progress.reported.load() >=
-                              report_form_of(loop_.context.feature_level());
+    return std::min(notes_reported_, loop_.context.node.settings_progress.reported.load()) >=
+           report_form_of(loop_.context.feature_level());
   }
   // Call this regularly.
   void look_after();
@@ -60,12 +61,17 @@ class ClusterSettings {
   // For loop 0. The same for this node alone.
   void adopt(std::function<void()> done);
 
-  // Call this after the node has written its users to its options, or loaded them from there.
+  // These tell the cluster what the node's files have, so that it is no edit at the next start.
+  // Call them after the node has written its users, has loaded these users, or has run CONFIG
+  // REWRITE.
   Status note_saved_users();
+  void note_loaded_users(const command::acl::StoredUsers& users);
+  void note_rewrite();
 
  private:
   command::SettingsReport make_report(storage::View& view) const;
   void send_report();
+  void renew_report();
   void send(const command::Settings& wanted, const Session* session, Done done);
   void note_reported(const command::SettingsReport& report, FeatureLevel level);
   void pass_to_options();
@@ -74,9 +80,11 @@ class ClusterSettings {
   ClusterParts& loop_;
   const bool joins_;
   bool is_in_flight_ = false;
-  // The number of this loop's last save until it is reported, and the users that the file had then.
+  // This loop's notes about the files, until the ledger has them (see SettingsReport).
   uint64_t saves_ = 0;
   command::Settings saved_;
+  command::Settings rewritten_;
+  ReportForm notes_reported_ = ReportForm::kOneCommand;
   // The shared version, the progress and whether the node was joining, when `values_` were read.
   std::optional<std::tuple<uint64_t, ReportForm, bool>> read_at_;
   command::Settings values_;  // without the users

@@ -1,5 +1,6 @@
 #include "server/client/settings/settings_log.h"
 
+#include <algorithm>
 #include <chrono>
 #include <vector>
 
@@ -49,7 +50,13 @@ void SettingsLog::look_after(const command::Settings& values, storage::View& vie
 void SettingsLog::tell_differences(storage::View& view, bool is_held_back) const {
   const command::Settings current = command::read_settings(view, /*with_users=*/true);
   const FeatureLevel level = loop_.feature_level();
-  size_t users = 0;
+  const NodeServices& node = loop_.node;
+  const auto is_unlisted = [&node](const auto& each) {
+    return command::is_user_setting(each.first) && !node.settings.started().acl.file.empty() &&
+           !node.initial_users.contains(
+               each.first.substr(std::string_view(command::setting::kUser).size()));
+  };
+  auto users = std::ranges::count_if(current, is_unlisted);
   for (const auto& [name, value] :
        given_settings(loop_.node.settings.started(), loop_.node.initial_users)) {
     // Below the feature level, these two may be the node's own.
@@ -70,7 +77,7 @@ void SettingsLog::tell_differences(storage::View& view, bool is_held_back) const
   }
   if (users == 0) return;
   log_warning(
-      "{} of the users in this node's options differ from the cluster's, which apply instead. ACL "
+      "{} user(s) differ between this node's options and the cluster, whose users apply. ACL "
       "LOAD replaces the cluster's users, and ACL SAVE or CONFIG REWRITE saves them",
       users);
 }
