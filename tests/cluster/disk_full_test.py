@@ -7,6 +7,7 @@ its own, which needs no root."""
 import errno
 import os
 import pathlib
+import random
 import re
 import subprocess
 import sys
@@ -18,7 +19,7 @@ from tests.cluster import nodes
 
 DISK_BYTES = 192 << 20
 BALLAST_BYTES = 48 << 20
-VALUE = b"x" * 20_000
+VALUE = random.Random(1).randbytes(20_000)  # the store cannot compress it
 ARGUMENTS = [
     "--storage.min-free-bytes",
     "32MiB",
