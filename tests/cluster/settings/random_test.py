@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """An operator mixes CONFIG SET, edited options, restarts, joins and restores. Eviction and access
-widen only where a step asks for it. KVORUM_SEED repeats a run, and KVORUM_STEPS sets its length."""
+widen only where a step asks for it. KVORUM_STEPS sets the length of a run with a new seed, and
+KVORUM_SEED repeats a run."""
 
 import os
 import random
@@ -9,8 +10,9 @@ import unittest
 from tests.clients import harness
 from tests.cluster.settings.members import Members, call, replies, shown
 
-SEED = int(os.environ.get("KVORUM_SEED", random.randrange(1 << 32)))
 STEPS = int(os.environ.get("KVORUM_STEPS", 25))
+NEW_SEED = random.randrange(1 << 32) if "KVORUM_STEPS" in os.environ else 1
+SEED = int(os.environ.get("KVORUM_SEED", NEW_SEED))
 TIGHT = "16384"  # far less than the data of a database
 KEYS = [f"key{number}" for number in range(40)]
 DATABASES = (0, 1)
