@@ -81,10 +81,12 @@ Status change_others(Keyspace& keys, const Settings& changes, bool by_command) {
 // A part of a start that is refused is left out. The member then logs the difference.
 void hear_member(Keyspace& keys, SettingsLedger& ledger, const SettingsReport& report) {
   const Settings current = read_settings(keys.view(), /*with_users=*/true);
-  const bool is_new = ledger.is_edited(report, setting::kPolicy) ||
-                      ledger.is_edited(report, setting::kLimit) ||
-                      ledger.is_edited(report, setting::kDatabases);
-  const Settings changes = ledger.hear(report, current, *keys.view().applied_state().configuration);
+  const raft::Configuration cluster = *keys.view().applied_state().configuration;
+  const auto is_edited = [&](const char* name) { return ledger.is_edited(report, name); };
+  const bool joins = !ledger.knows(report.node) && cluster.members.size() > 1;
+  const bool is_new = !joins && (is_edited(setting::kPolicy) || is_edited(setting::kLimit) ||
+                                 is_edited(setting::kDatabases));
+  const Settings changes = ledger.hear(report, current, cluster);
   // Only new options that declare the whole cache are a decision to evict.
   const auto names = [&](const char* name) {
     return setting_in(report.options, name) ==

@@ -33,6 +33,8 @@ class Examples(unittest.TestCase):
         for node in cluster.nodes:
             cluster.launch(node, {"maxmemory-policy": "allkeys-lru"})
         self.wait_logged(third, "this node's maxmemory-policy differs")
+        third = cluster.replace(third, {"maxmemory-policy": "allkeys-lru", "maxmemory": "64kb"})
+        self.assertEqual(shown(second, *unchanged), unchanged)
         self.assertEqual(call(third, ("DBSIZE",)), 100)
         call(second, (*SET, "maxmemory-policy", "allkeys-lru", "maxmemory", "64kb"))
         harness.wait_until(lambda: call(third, ("DBSIZE",)) < 100, "it evicts")
