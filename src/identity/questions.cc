@@ -23,8 +23,7 @@ QuestionError::Kind kind_of_failure(const peer::AskError& error) {
   if (error.kind == peer::AskError::Kind::kSilence) return Kind::kSilence;
   if (error.kind == peer::AskError::Kind::kLate) return Kind::kLate;
   if (text == kStillEmpty) return Kind::kEmpty;
-  if (text.starts_with("CLUSTERDOWN") || text.ends_with(peer::kHasDataButNoLeader))
-    return Kind::kNoLeader;
+  if (text.starts_with("CLUSTERDOWN")) return Kind::kNoLeader;
   if (text.starts_with(kUnknownQuestion)) return Kind::kUnknownQuestion;
   if (text.starts_with(replica::kTooOldToJoin)) return Kind::kLevelNeeded;
   if (!text.starts_with("ERR")) return Kind::kUnavailable;

@@ -20,8 +20,4 @@ struct AskError : Error {
   Kind kind;
 };
 
-// The refusal of a member that does not know yet whether clients must log in.
-inline constexpr std::string_view kHasDataButNoLeader =
-    "this node has data, but no leader, and needs the peer secret until it has one";
-
 }  // namespace kvorum::peer

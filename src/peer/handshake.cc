@@ -9,7 +9,6 @@
 
 #include "base/file_text.h"
 #include "base/parse_number.h"
-#include "peer/ask_error.h"
 #include "peer/codec.h"
 
 namespace kvorum::peer {
@@ -82,7 +81,7 @@ Refusal wrong_secret() {
 
 Refusal no_secret_given(const Access& access) {
   if (access.is_provisional) {
-    return refused(std::string(kHasDataButNoLeader));
+    return refused("this node is starting, and needs the peer secret until it is ready: try again");
   }
   return refused(
       "wrong peer secret, because none was given: configure the same secret in raft.secret. If the "

@@ -38,8 +38,7 @@ class PeerServices {
   // Whether clients without a password may not do everything.
   virtual void set_users_required(bool required) = 0;
   // Called after that, once the users are those of the cluster.
-  // `are_current`: they were read after the node had caught up with a leader.
-  virtual void note_users_known(bool are_current) = 0;
+  virtual void note_users_known() = 0;
   virtual void send(raft::NodeId to, peer::Message message) = 0;
   // In the same order, but always on the network's thread.
   virtual void send_later(raft::NodeId to, peer::Message message) = 0;

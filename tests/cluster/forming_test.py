@@ -109,7 +109,7 @@ class OneList(FormingCase):
             self.logs(node, f"can't connect to {survivor.address}")
         self.start(survivor)
         for node in wiped:
-            self.logs(node, "has data, but no leader")
+            self.logs(node, f"{survivor.address} has data, but no leader")
         for node in cluster.nodes:
             node.kill()
         folder = survivor.folder / "data"

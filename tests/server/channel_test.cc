@@ -47,7 +47,7 @@ class ChannelEnd final : public PeerServices {
     return {raft::NodeId(3 - id_.value())};
   }
   void set_users_required(bool /*required*/) override {}
-  void note_users_known(bool /*are_current*/) override {}
+  void note_users_known() override {}
   void send(raft::NodeId /*to*/, peer::Message message) override {
     sent.push_back(std::move(message));
   }

@@ -110,7 +110,7 @@ void Peers::start() {
 
 void Peers::post_look() {
   identity_->post(&identity::Core::look);
-  if (users_known_.load()) note_users_known(/*are_current=*/false);
+  if (users_known_.load()) note_users_known();
   look_after_secret();
   first_calls_.expect(*members(), self_.id);
 }

@@ -75,7 +75,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   bool reaches(raft::NodeId member) const override;
   std::vector<raft::NodeId> reached_members(Audience audience) const override;
   void set_users_required(bool required) override;
-  void note_users_known(bool are_current) override;
+  void note_users_known() override;
   Result<std::string> generated_secret() const override;
   bool is_closed() const override { return asker_.access()->closed(); }
   void send_later(raft::NodeId to, peer::Message message) override {

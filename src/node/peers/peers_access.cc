@@ -112,10 +112,10 @@ void Peers::set_users_required(bool required) {
       "the peer port can pose as a member. To close the port now, set raft.secret on all members");
 }
 
-// During a replay, the users are those of the past. A member may have missed later changes too.
-void Peers::note_users_known(bool are_current) {
+// During a replay, the users are those of the past.
+void Peers::note_users_known() {
   users_known_.store(true);
-  if (!are_current && (state_.loading.active() || state_.has_peers.load())) return;
+  if (state_.loading.active()) return;
   access_.change([](PeerAccess::Facts& facts) { facts.awaits_users = false; });
 }
 

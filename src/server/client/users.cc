@@ -117,7 +117,7 @@ void Users::refresh() {
   if (loop_.number == 0) {
     loop_.node.peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr ||
                                         clients_need_certificates(loop_.config()));
-    if (!joining) loop_.node.peers.note_users_known(/*are_current=*/false);
+    if (!joining) loop_.node.peers.note_users_known();
   }
   writes_.set_users_version(users_version_);
   update_sessions(by_cluster);
@@ -502,13 +502,10 @@ void Users::warn_if_others_have_password() {
 }
 
 void Users::look_after() {
-  const bool are_current = knows_the_cluster();
   refresh();
   // CONFIG SET may have changed that, although the users are the same.
   if (loop_.number == 0 && clients_need_certificates(loop_.config()))
     loop_.node.peers.set_users_required(true);
-  if (loop_.number == 0 && are_current && !preliminary_)
-    loop_.node.peers.note_users_known(are_current);
   if (loop_.number == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
     warn_if_others_have_password();
   }

@@ -149,7 +149,7 @@ class NodeLoops::Links final : public server::PeerServices {
   }
 
   void set_users_required(bool) override {}
-  void note_users_known(bool /*are_current*/) override {}
+  void note_users_known() override {}
   void post_add(std::string, replica::AdminDone) override { CHECK(false, "not simulated"); }
   void post_takeover(identity::TakeoverRequest, server::TakeoverDone) override {
     CHECK(false, "not simulated");
