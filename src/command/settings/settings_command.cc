@@ -87,13 +87,12 @@ void hear_member(Keyspace& keys, SettingsLedger& ledger, const SettingsReport& r
   const bool is_new = !joins && (is_edited(setting::kPolicy) || is_edited(setting::kLimit) ||
                                  is_edited(setting::kDatabases));
   const Settings changes = ledger.hear(report, current, cluster);
-  // Only new options that declare the whole cache are a decision to evict.
-  const auto names = [&](const char* name) {
-    return setting_in(report.options, name) ==
-           setting_in(changes.contains(name) ? changes : current, name);
-  };
-  static_cast<void>(
-      change_caches(keys, changes, is_new && names(setting::kPolicy) && names(setting::kLimit)));
+  // Only new options with a policy and this limit are a decision to evict.
+  const std::string_view limit =
+      setting_in(changes.contains(setting::kLimit) ? changes : current, setting::kLimit);
+  const bool declares_cache = !setting_in(report.options, setting::kPolicy).empty() &&
+                              setting_in(report.options, setting::kLimit) == limit;
+  static_cast<void>(change_caches(keys, changes, is_new && declares_cache));
   static_cast<void>(change_others(keys, changes, /*by_command=*/false));
 }
 
