@@ -62,7 +62,8 @@ class Host(contextlib.AbstractContextManager):
         """Its listening TCP, UDP and Unix sockets."""
         own = f"pid={self.process.pid},"
         rows = [row.split() for row in run("ss", "-Hlnptux").splitlines() if own in row]
-        return {row[4].rpartition(":")[2] for row in rows}
+        # ss also lists a stream socket that only has a name, and accepts nobody.
+        return {row[4].rpartition(":")[2] for row in rows if row[:2] != ["u_str", "UNCONN"]}
 
 
 class Writer(Host):

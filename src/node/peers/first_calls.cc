@@ -32,9 +32,9 @@ uint16_t loopback_port_of(std::string_view text) {
   return address && is_loopback_host(address->host) ? address->port : 0;
 }
 
-// The error is an errno.
+// The socket never listens, so nobody can connect to it. The error is an errno.
 tl::expected<net::Fd, int> mark_port(uint16_t port) {
-  net::Fd mark(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  net::Fd mark(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_un name{};
   name.sun_family = AF_UNIX;
   fmt::format_to(&name.sun_path[1], "kvorum-member-{}", port);
