@@ -324,6 +324,8 @@ struct Config {
     bool max_value_bytes = false;
     bool max_steps = false;
     bool max_memory_bytes = false;
+    bool min_free_bytes = false;
+    bool history_max_bytes = false;
     bool cache_policy = false;       // under this name
     std::set<std::string> settings;  // the cluster settings, by their names in CONFIG
   } given;

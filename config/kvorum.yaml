@@ -513,8 +513,9 @@ storage:
   # Size of one file of the write-ahead log.
   #wal_segment_bytes: 64MiB
 
-  # Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB more are
-  # reserved in a file in the data folder, in case other programs fill the disk.
+  # Free disk space below which writes fail with NOSPACE; reads continue. On a disk below 256 MiB,
+  # the default is a quarter of the disk. Up to 64 MiB more are reserved in a file in the data
+  # folder, in case other programs fill the disk.
   # CONFIG SET storage.min_free_bytes
   #min_free_bytes: 64MiB
 
@@ -613,7 +614,8 @@ watch:
 
   history:
     # Maximum size of the history of changes, from which watches resume and slow watchers catch up.
-    # 0 disables the history. The leader's setting applies to all nodes of a cluster.
+    # 0 disables the history. On a disk below 512 MiB, the default is an eighth of the disk. The
+    # leader's setting applies to all nodes of a cluster.
     # CONFIG SET watch.history.max_bytes
     #max_bytes: 128MiB
 
@@ -636,8 +638,8 @@ watch:
 
 tracking:
   # Maximum number of keys remembered for client-side caching (CLIENT TRACKING), divided equally
-  # among the client threads. Above it, the node invalidates some keys in the clients' caches. 0
-  # means no limit.
+  # among the client threads. Above it, the node invalidates some keys in the clients' caches. It
+  # also does so once their names take half of server.max_pending_bytes. 0 means any number of keys.
   # CONFIG SET tracking-table-max-keys
   #table_max_keys: 1000000
 

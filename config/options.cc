@@ -288,9 +288,10 @@ void add_storage(Rows& rows) {
                   "Size of one file of the write-ahead log."});
   rows.push_back(
       {"storage.min_free_bytes", "storage.min_free_bytes", "", kAtRunTime,
-       bytes(FIELD(storage.min_free_bytes), 0, kTiB),
-       "Free disk space below which writes fail with NOSPACE; reads continue. Up to 64 MiB more "
-       "are reserved in a file in the data folder, in case other programs fill the disk."});
+       noted(FIELD(given.min_free_bytes), bytes(FIELD(storage.min_free_bytes), 0, kTiB)),
+       "Free disk space below which writes fail with NOSPACE; reads continue. On a disk below "
+       "256 MiB, the default is a quarter of the disk. Up to 64 MiB more are reserved in a file in "
+       "the data folder, in case other programs fill the disk."});
   rows.push_back({"storage.archive_log_bytes", "storage.archive_log_bytes", "", kAtStart,
                   bytes(FIELD(storage.archive_log_bytes), 0, kTiB),
                   "Maximum size of the log that is kept for an archiver (kvorum backup --archive) "
@@ -353,11 +354,12 @@ void add_watch(Rows& rows) {
                   kAtRunTime, number(FIELD(watch.stalled_reader_timeout_s), 0, 86'400),
                   "Seconds after which a watcher is disconnected if data is waiting for it and it "
                   "reads none. 0 disables this."});
-  rows.push_back({"watch.history.max_bytes", "watch.history.max_bytes", "", kAtRunTime,
-                  bytes(FIELD(watch.history.max_bytes), 0, kTiB),
-                  "Maximum size of the history of changes, from which watches resume and slow "
-                  "watchers catch up. 0 disables the history. The leader's setting applies to "
-                  "all nodes of a cluster."});
+  rows.push_back(
+      {"watch.history.max_bytes", "watch.history.max_bytes", "", kAtRunTime,
+       noted(FIELD(given.history_max_bytes), bytes(FIELD(watch.history.max_bytes), 0, kTiB)),
+       "Maximum size of the history of changes, from which watches resume and slow "
+       "watchers catch up. 0 disables the history. On a disk below 512 MiB, the default "
+       "is an eighth of the disk. The leader's setting applies to all nodes of a cluster."});
   rows.push_back({"watch.history.max_age", "watch.history.max_age", "", kAtRunTime,
                   number(FIELD(watch.history.max_age_s), 0, 31'536'000),
                   "Maximum age of changes in the history, in seconds. 0 means no limit. The "
@@ -384,7 +386,8 @@ void add_tracking(Rows& rows) {
                   number(FIELD(tracking.table_max_keys), 0, kIntMax),
                   "Maximum number of keys remembered for client-side caching (CLIENT TRACKING), "
                   "divided equally among the client threads. Above it, the node invalidates some "
-                  "keys in the clients' caches. 0 means no limit."});
+                  "keys in the clients' caches. It also does so once their names take half of "
+                  "server.max_pending_bytes. 0 means any number of keys."});
 }
 
 void add_diagnostics(Rows& rows) {

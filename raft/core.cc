@@ -198,9 +198,8 @@ tl::expected<void, ProposeError> Core::Impl::may_propose(size_t bytes) const {
   if (role_ != Role::kLeader) return tl::unexpected(ProposeError::kNotLeader);
   if (lead_.transfer_target != kNoNode) return tl::unexpected(ProposeError::kTransferring);
   if (bytes > kEntryDataBytesMax) return tl::unexpected(ProposeError::kTooLong);
-  const size_t pending = log_.uncommitted_bytes() + log_.unapplied_bytes();
   const size_t counted = std::min(bytes + sizeof(Entry), options_.uncommitted_bytes_max / 2);
-  if (pending + counted > options_.uncommitted_bytes_max) {
+  if (pending_bytes() + counted > options_.uncommitted_bytes_max) {
     return tl::unexpected(ProposeError::kBusy);
   }
   return {};
@@ -354,6 +353,9 @@ tl::expected<EntryId, ProposeError> Core::propose(std::string data, UnixMillis s
 }
 tl::expected<void, ProposeError> Core::may_propose(size_t bytes) const {
   return impl_->may_propose(bytes);
+}
+size_t Core::pending_bytes() const {
+  return impl_->pending_bytes();
 }
 Result<EntryId> Core::propose_configuration(Configuration target, UnixMillis stamp) {
   return impl_->propose_configuration(std::move(target), stamp);

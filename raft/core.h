@@ -162,6 +162,8 @@ class Core {
   tl::expected<EntryId, ProposeError> propose(std::string data, UnixMillis stamp);
   // Whether propose() would take data of this size now.
   tl::expected<void, ProposeError> may_propose(size_t bytes) const;
+  // The size of the entries that are not applied yet, committed or not.
+  size_t pending_bytes() const;
   // Leader: starts a change to `target`. If more than one voter changes, the core goes through a
   // joint configuration and leaves it automatically. The change is complete when `target` is a
   // committed entry. Fails with a message while another change is in progress.

@@ -27,6 +27,7 @@ class Core::Impl {
   tl::expected<EntryId, ProposeError> propose(std::string data, UnixMillis stamp);
   Result<EntryId> propose_configuration(Configuration target, UnixMillis stamp);
   tl::expected<void, ProposeError> may_propose(size_t bytes) const;
+  size_t pending_bytes() const { return log_.uncommitted_bytes() + log_.unapplied_bytes(); }
   void persisted(WriteToken token);
   void excuse_disk() { disk_excused_tick_ = now_; }
   void applied(Index index);

@@ -65,6 +65,7 @@ bool has_line_break(std::string_view text) {
 }  // namespace
 
 void ReplyWriter::header(char type, int64_t value) {
+  if (is_spent()) return;
   char buffer[kHeaderBytesMax];
   char* const end = std::end(buffer);
   const char* const begin = header_before(end, type, value);
@@ -86,7 +87,20 @@ void ReplyWriter::grow_for_announced() {
   if (estimate > 2 * out_.capacity()) out_.reserve(estimate);
 }
 
+// A string doubles, whatever reserve() asks for, so the old and the new buffer could take three
+// times the limit. The last step goes to the limit instead, and a little further for the headers.
+void ReplyWriter::grow_near_limit() {
+  constexpr size_t kLimitMin = 8 << 20;
+  const size_t doubled = 2 * out_.capacity();
+  if (buffer_bytes_max_ < kLimitMin || doubled <= buffer_bytes_max_ / 2) return;
+  std::string larger;
+  larger.reserve(buffer_bytes_max_ + buffer_bytes_max_ / 16);
+  larger.append(out_);
+  out_.swap(larger);
+}
+
 void ReplyWriter::simple(std::string_view text) {
+  if (is_spent()) return;
   CHECK(!has_line_break(text));
   out_.reserve(out_.size() + text.size() + 3);
   out_.push_back('+');
@@ -122,7 +136,7 @@ void ReplyWriter::bulk(std::string_view bytes) {
     has_room(counted_bytes_);
     return;
   }
-  if (!has_room(size)) return;
+  if (!take_room(size)) return;
   if (++strings_ % kStringsPerEstimate == 0) grow_for_announced();
   if (size <= kSmallBulkBytes) {
     char buffer[kHeaderBytesMax + kSmallBulkBytes + 2];
@@ -140,7 +154,7 @@ void ReplyWriter::bulk(std::string_view bytes) {
 }
 
 bool ReplyWriter::begin_bulk(size_t size) {
-  if (!has_room(size)) return false;
+  if (!take_room(size)) return false;
   ++strings_;
   out_.reserve(out_.size() + kHeaderBytesMax + size + 2);
   header('$', static_cast<int64_t>(size));
@@ -148,6 +162,7 @@ bool ReplyWriter::begin_bulk(size_t size) {
 }
 
 void ReplyWriter::null() {
+  if (is_spent()) return;
   if (protocol_ == Protocol::kResp3) {
     out_.append("_\r\n", 3);
   } else {
@@ -156,6 +171,7 @@ void ReplyWriter::null() {
 }
 
 void ReplyWriter::null_array() {
+  if (is_spent()) return;
   if (protocol_ == Protocol::kResp3) {
     out_.append("_\r\n", 3);
   } else {
@@ -184,6 +200,7 @@ void ReplyWriter::push(size_t elements) {
 }
 
 void ReplyWriter::real(double value) {
+  if (is_spent()) return;
   const std::string text = real_text(value);
   if (protocol_ == Protocol::kResp2) return bulk(text);
   out_.push_back(',');
@@ -192,6 +209,7 @@ void ReplyWriter::real(double value) {
 }
 
 void ReplyWriter::boolean(bool value) {
+  if (is_spent()) return;
   if (protocol_ == Protocol::kResp3) {
     out_.append(value ? "#t\r\n" : "#f\r\n", 4);
   } else {
@@ -200,6 +218,7 @@ void ReplyWriter::boolean(bool value) {
 }
 
 void ReplyWriter::big_number(std::string_view digits) {
+  if (is_spent()) return;
   if (protocol_ == Protocol::kResp2) return bulk(digits);
   CHECK(!has_line_break(digits));
   out_.push_back('(');
@@ -210,6 +229,7 @@ void ReplyWriter::big_number(std::string_view digits) {
 void ReplyWriter::verbatim(std::string_view format, std::string_view text) {
   CHECK(format.size() == 3);
   if (protocol_ == Protocol::kResp2) return bulk(text);
+  if (!take_room(text.size())) return;
   header('=', static_cast<int64_t>(format.size() + 1 + text.size()));
   out_.append(format);
   out_.push_back(':');

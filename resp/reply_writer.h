@@ -19,13 +19,15 @@ class ReplyWriter {
  public:
   static constexpr size_t kUnbounded = std::numeric_limits<size_t>::max();
 
-  // A string that would make the buffer longer than `buffer_bytes_max` is omitted.
+  // A string that would make the buffer longer than `buffer_bytes_max` is omitted. After that,
+  // nothing but an error is written beyond this size.
   ReplyWriter(std::string& out, Protocol protocol, size_t buffer_bytes_max = kUnbounded)
       : out_(out), protocol_(protocol), buffer_bytes_max_(buffer_bytes_max) {}
 
   Protocol protocol() const { return protocol_; }
   std::string& buffer() { return out_; }
   size_t buffer_bytes_max() const { return buffer_bytes_max_; }
+  size_t room() const { return buffer_bytes_max_ - std::min(out_.size(), buffer_bytes_max_); }
   // True if something was omitted, so the output is not a valid reply.
   bool incomplete() const { return incomplete_; }
   void leave_out() { incomplete_ = true; }
@@ -70,17 +72,26 @@ class ReplyWriter {
   void verbatim(std::string_view format, std::string_view text);
   // `reply` must be a complete reply.
   void raw(std::string_view reply) {
-    if (has_room(reply.size())) out_.append(reply);
+    if (take_room(reply.size())) out_.append(reply);
   }
 
  private:
   void header(char type, int64_t value);
   void announce(char type, size_t count, size_t elements_each = 1);
   void grow_for_announced();
+  void grow_near_limit();
+  bool is_spent() const { return incomplete_ && out_.size() > buffer_bytes_max_; }
   bool has_room(size_t bytes) {
     const bool room = bytes <= buffer_bytes_max_ && out_.size() <= buffer_bytes_max_ - bytes;
     if (!room) leave_out();
     return room;
+  }
+  // The same for bytes that are about to be appended.
+  bool take_room(size_t bytes) {
+    if (!has_room(bytes)) return false;
+    if (out_.size() + bytes > out_.capacity()) [[unlikely]]
+      grow_near_limit();
+    return true;
   }
 
   std::string& out_;

@@ -126,6 +126,9 @@ class FeatureLevel {
 
   // A key of a cache counts for no more than it takes in Redis, and must fit the limit.
   constexpr bool has_redis_sizes() const { return number_ >= 12; }
+  // The messages of a transaction's scripts share one limit, and SCAN and LCS in a script are
+  // refused if they need more memory than their reply may take.
+  constexpr bool has_bounded_scripts() const { return number_ >= 12; }
   // EXEC notices that a watched key was created and removed again.
   constexpr bool has_exact_watch() const { return number_ >= 12; }
   // Leaving out `requirepass` removes only a password that this option had set.
@@ -134,10 +137,16 @@ class FeatureLevel {
   constexpr bool has_settings() const { return number_ >= 12; }
   // The state records where each term began, so a leader notices committed entries that it lacks.
   constexpr bool has_term_history() const { return number_ >= 12; }
+  // LINSERT makes room among the blocks of a list by moving one block at a time.
+  constexpr bool has_single_block_moves() const { return number_ >= 12; }
   // Every member can keep a peer secret that the cluster has generated.
   constexpr bool has_generated_secret() const { return number_ >= 12; }
   // The history records values only for the keys with certain prefixes.
   constexpr bool has_versioned_prefixes() const { return number_ >= 12; }
+  // A write is held to the space budget by all rows that it changes, whatever its commands are.
+  constexpr bool has_one_meter() const { return number_ >= 12; }
+  // A batch says how much its node can hold of what a command pops.
+  constexpr bool has_bounded_pops() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;

@@ -1,10 +1,7 @@
 #include "base/file_memory.h"
 
 #include <fcntl.h>
-#include <linux/fs.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -34,14 +31,6 @@ int open_nameless_file(const char* folder) {
   return file;
 }
 
-// Btrfs would need a new block each time that a page changes. Other file systems refuse the flag.
-void overwrite_in_place(int file) {
-  int flags = 0;
-  if (::ioctl(file, FS_IOC_GETFLAGS, &flags) != 0) return;
-  flags |= FS_NOCOW_FL;
-  ::ioctl(file, FS_IOC_SETFLAGS, &flags);
-}
-
 // A network file system only reports a full disk when the data reach its server.
 bool fill_with_zeros(int file, size_t bytes) {
   static constexpr std::array<char, 64 << 10> kZeros{};
@@ -64,9 +53,8 @@ bool reserve_file_blocks(int file, size_t bytes) {
 }  // namespace
 
 char* map_file_memory(const char* folder, size_t bytes, uint64_t spare_bytes) {
-  struct statvfs disk {};
-  if (::statvfs(folder, &disk) != 0) return nullptr;
-  if (uint64_t{disk.f_bavail} * disk.f_frsize < bytes + spare_bytes) return nullptr;
+  const std::optional<DiskSpace> disk = disk_space(folder);
+  if (!disk || disk->free < bytes + std::max(spare_bytes, disk->floor() / 3)) return nullptr;
   const int file = open_nameless_file(folder);
   if (file < 0) return nullptr;
   void* memory = MAP_FAILED;

@@ -9,7 +9,8 @@
 namespace kvorum {
 
 // Maps `bytes` zeros from a new file in `folder`; release them with munmap. Null if that fails, or
-// would leave less than `spare_bytes` free on the disk. Does not allocate.
+// would leave less than `spare_bytes` or a third of the disk's floor (disk.h) free. Does not
+// allocate.
 char* map_file_memory(const char* folder, size_t bytes, uint64_t spare_bytes);
 
 // On some file systems, such a file has a name for a moment. Removes what a crash has left then.

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/address_ranges.h"
+#include "base/check.h"
 #include "base/file_memory.h"
 #include "base/machine_memory.h"
 
@@ -23,8 +24,6 @@ namespace {
 // A large block has its own file. Smaller ones share a file, which lasts as long as any of them.
 constexpr size_t kLargeBytes = 256 << 10;
 constexpr size_t kSharedFileBytes = 1 << 20;
-// Left for the log.
-constexpr uint64_t kSpareDiskBytes = 64 << 20;
 // Left for other programs.
 constexpr uint64_t kSpareTemporaryBytes = 512 << 20;
 constexpr int64_t kMarginBytesMax = 256 << 20;
@@ -42,6 +41,7 @@ struct State {
   int statm = 0;
   std::array<char, PATH_MAX> temporary_folder{};
 
+  std::atomic<uint64_t> kept_disk_bytes{0};
   std::atomic<int64_t> ordinary_bytes{0};
   std::atomic<int64_t> unmeasured_bytes{0};  // may be taken before the usage is measured again
   std::atomic<uint64_t> bytes{0};
@@ -79,11 +79,15 @@ int64_t room_in(const Usage& usage, bool large) {
                   room(state.limits.mapped, usage.mapped, 5));
 }
 
-// With a full disk, the alternative is to end the process, at this start and at every later one.
+// In the end it takes what others need, because the alternative is to end the process, at this
+// start and at every later one.
 char* map_in_any_folder(const char* folder, size_t bytes) {
-  char* const memory = map_file_memory(folder, bytes, kSpareDiskBytes);
-  if (memory != nullptr) return memory;
-  return map_file_memory(state.temporary_folder.data(), bytes, kSpareTemporaryBytes);
+  const char* const temporary = state.temporary_folder.data();
+  char* memory = map_file_memory(folder, bytes, state.kept_disk_bytes);
+  if (memory == nullptr) memory = map_file_memory(temporary, bytes, kSpareTemporaryBytes);
+  if (memory != nullptr || room_in(measure(), false) >= static_cast<int64_t>(bytes)) return memory;
+  memory = map_file_memory(folder, bytes, 0);
+  return memory != nullptr ? memory : map_file_memory(temporary, bytes, 0);
 }
 
 char* map_own_file(size_t bytes) {
@@ -131,6 +135,10 @@ void enable(const std::string& folder) {
   state.enabled = true;
 }
 
+void keep_free(uint64_t bytes) {
+  state.kept_disk_bytes = bytes;
+}
+
 bool is_needed_for(size_t bytes) {
   const auto wanted = static_cast<int64_t>(bytes);
   if (!state.enabled || state.unmeasured_bytes.fetch_sub(wanted) >= wanted) return false;
@@ -164,6 +172,18 @@ size_t forget(const void* address, size_t bytes) {
   const size_t found = state.ranges.remove(reinterpret_cast<uintptr_t>(address), bytes);
   state.bytes = state.ranges.bytes();
   return found;
+}
+
+// What the work in progress still needs is unknown, so the advice is to double what there is.
+void die_if_enabled() {
+  if (!state.enabled) return;
+  std::array<char, 256> text{};
+  const auto written = fmt::format_to_n(
+      text.data(), text.size(),
+      "out of memory, and of disk space to stand in for it. Nothing is lost. Add {} MiB of memory, "
+      "or of free space for the data folder or $TMPDIR, and more if this message returns",
+      (static_cast<uint64_t>(measure().mapped) + state.peak_bytes) >> 20);
+  die(std::string_view(text.data(), written.out));
 }
 
 uint64_t bytes() {

@@ -12,6 +12,8 @@ namespace kvorum::overflow {
 
 // Until this is called, nothing overflows. A later call only changes the folder. It allocates.
 void enable(const std::string& folder);
+// Unless memory is about to run out, the files leave so much free on the disk of that folder.
+void keep_free(uint64_t bytes);
 
 // Whether so many more bytes should overflow. Large blocks do so first, which keeps ordinary memory
 // for small ones, for stacks and for the allocator itself.
@@ -23,6 +25,9 @@ void count_ordinary(int64_t bytes);
 void* map(void* address, size_t bytes);
 // Call this before any memory is unmapped or replaced. Returns how much of it was overflow.
 size_t forget(const void* address, size_t bytes);
+
+// An allocation has failed all the same. Ends the process, and says how much to add.
+void die_if_enabled();
 
 uint64_t bytes();
 uint64_t peak_bytes();

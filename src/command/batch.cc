@@ -27,9 +27,9 @@ constexpr uint8_t kCallerMark = 12;
 constexpr uint8_t kKindSpaceBudget = 13;
 constexpr uint8_t kKindTransactionSince = 14;
 
-constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max, &WorkLimits::script_steps_max,
+constexpr std::array kWorkFields = {&WorkLimits::bulk_rows_max,    &WorkLimits::script_steps_max,
                                     &WorkLimits::script_bytes_max, &WorkLimits::key_bytes_max,
-                                    &WorkLimits::databases};
+                                    &WorkLimits::databases,        &WorkLimits::returned_bytes_max};
 
 template <class Strings>
 void write_args(ByteWriter& writer, const Strings& args) {
@@ -201,8 +201,10 @@ std::string BatchBuilder::take() {
   writer.varint(items_);
   if (items_ > 0 && work_limits_ != WorkLimits{}) {
     writer.u8(kWorkMark);
-    // Older members cannot read the number of databases.
-    const size_t count = kWorkFields.size() - (work_limits_.databases == kLowDatabases ? 1 : 0);
+    // Older members cannot read the last fields.
+    size_t count = kWorkFields.size();
+    if (work_limits_.returned_bytes_max == 0)
+      count -= work_limits_.databases == kLowDatabases ? 2 : 1;
     writer.varint(count);
     for (size_t i = 0; i < count; ++i) writer.varint(work_limits_.*kWorkFields[i]);
   } else if (has_marker_ && tells_key_form_) {

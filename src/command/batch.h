@@ -27,7 +27,7 @@ namespace kvorum::command {
 //   work        = 6:u8 count:varint varint*   the first members of WorkLimits; only before an item,
 //                                             since feature level 5; its presence also says
 //                                             that keys are qualified (plain_keys.h); at most
-//                                             four below feature level 10
+//                                             four below feature level 10, five below 12
 //   users       = 11:u8 number:varint         the users version that the items were checked under
 //                                             (acl/user_versions.h) * 2, plus 1 if one of them
 //                                             changes the users; only before an item, since

@@ -13,11 +13,14 @@ namespace {
 // Brief, although Redis does not call them fast. Removing a large value is left to due work.
 constexpr std::array<std::string_view, 6> kOtherBriefWrites{"set",  "setex",  "psetex",
                                                             "mset", "msetex", "del"};
+// The other writes of hashes rewrite values that they do not name.
+constexpr std::array<std::string_view, 7> kBriefHashWrites{
+    "hset", "hmset", "hsetnx", "hsetex", "hdel", "hincrby", "hincrbyfloat"};
 constexpr size_t kBriefBatchBytesMax = 128 << 10;
-// More than all brief entries of one transaction add, apart from the strings that they write anew.
+// More than one brief command needs, after all that came before it in its part of the entry.
 constexpr uint64_t kRoomForBriefBytes = 512 << 20;
-// A command of a few bytes may write a whole string anew, in the store and in the history.
-constexpr uint64_t kRewrittenBytesMax = 2 << 20;
+// A command of a few bytes may write a whole row anew, and early versions have stored long ones.
+constexpr uint64_t kRewrittenBytesMax = kValueBytesMaxDefault;
 constexpr uint64_t kLoggedCallBytesMin = 8;
 
 bool is_one_of(const CommandSpec& spec, std::span<const std::string_view> names) {
@@ -51,12 +54,18 @@ bool may_handle_much(const CommandSpec& spec, Args args) {
   return write->handles != nullptr && !edits_string(spec) && write->handles(args).has_value();
 }
 
+// Its rows have the member in their keys, which may be huge.
+bool pops_member(const CommandSpec& spec) {
+  return is_pop(spec) && spec.group != "list";
+}
+
 }  // namespace
 
 bool is_brief(const CommandSpec& spec, Args args) {
   if (spec.group == "stream") {
     return spec.name == "xadd" ? !may_trim_much(args) : spec.name == "xack";
   }
+  if (spec.group == "hash" && is_write(spec)) return is_one_of(spec, kBriefHashWrites);
   // Unlike in Redis, it has an event for each key.
   if (spec.name == "swapdb") return false;
   return has_flag(spec, kFlagFast | kFlagPops) || is_one_of(spec, kOtherBriefWrites) ||
@@ -72,7 +81,9 @@ bool is_brief_batch(const CommandTable& table, std::string_view data) {
   const auto is_brief_item = [&](const BatchItem& item) {
     if (const auto* command = std::get_if<BatchCommand>(&item)) return is_brief_call(command->args);
     const auto* transaction = std::get_if<BatchTransaction>(&item);
-    return transaction != nullptr && std::ranges::all_of(transaction->commands, is_brief_call);
+    return transaction != nullptr && std::ranges::all_of(transaction->commands, [&](Args args) {
+             return is_brief_call(args) && !pops_member(*table.find(args));
+           });
   };
   BatchReader reader(data);
   for (BatchItem item; reader.next(item);) {
@@ -81,23 +92,16 @@ bool is_brief_batch(const CommandTable& table, std::string_view data) {
   return reader.ok();
 }
 
-bool brief_batch_fits(const CommandTable& table, std::string_view data, uint64_t room) {
+bool brief_batch_fits(std::string_view data, uint64_t room) {
   if (room < kRoomForBriefBytes) return false;
   const uint64_t rewrites_max = (room - kRoomForBriefBytes) / kRewrittenBytesMax;
   if (data.size() / kLoggedCallBytesMin <= rewrites_max) return true;
-  uint64_t rewrites = 0;
-  const auto count = [&](Args args) {
-    const CommandSpec* const spec = table.find(args);
-    rewrites += spec != nullptr && (has_flag(*spec, kFlagMovesValues) || edits_string(*spec));
-  };
   BatchReader reader(data);
   for (BatchItem item; reader.next(item);) {
-    if (const auto* command = std::get_if<BatchCommand>(&item)) count(command->args);
-    if (const auto* transaction = std::get_if<BatchTransaction>(&item)) {
-      std::ranges::for_each(transaction->commands, count);
-    }
+    const auto* transaction = std::get_if<BatchTransaction>(&item);
+    if (transaction != nullptr && transaction->commands.size() > rewrites_max) return false;
   }
-  return rewrites <= rewrites_max;
+  return true;
 }
 
 }  // namespace kvorum::command

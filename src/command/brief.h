@@ -19,6 +19,6 @@ bool is_brief(const CommandSpec& spec, Args args);
 bool is_brief_batch(const CommandTable& table, std::string_view data);
 
 // Whether the data of a brief entry certainly fits a space budget with this much room.
-bool brief_batch_fits(const CommandTable& table, std::string_view data, uint64_t room);
+bool brief_batch_fits(std::string_view data, uint64_t room);
 
 }  // namespace kvorum::command

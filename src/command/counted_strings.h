@@ -1,7 +1,6 @@
 // CountedStrings: strings of a reply that begins with their number, which is only known at the end.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -13,7 +12,7 @@ namespace kvorum::command {
 class CountedStrings {
  public:
   explicit CountedStrings(resp::ReplyWriter& reply)
-      : reply_(reply), writer_(strings_, reply.protocol(), room(reply)) {}
+      : reply_(reply), writer_(strings_, reply.protocol(), reply.room()) {}
   CountedStrings(const CountedStrings&) = delete;
   CountedStrings& operator=(const CountedStrings&) = delete;
 
@@ -40,9 +39,6 @@ class CountedStrings {
   }
 
  private:
-  static size_t room(resp::ReplyWriter& reply) {
-    return reply.buffer_bytes_max() - std::min(reply.buffer().size(), reply.buffer_bytes_max());
-  }
   void finish() { writer_.incomplete() ? reply_.leave_out() : reply_.raw(strings_); }
 
   resp::ReplyWriter& reply_;

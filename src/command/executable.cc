@@ -57,6 +57,12 @@ void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& re
   }
 }
 
+size_t working_bytes_max(const Keyspace& keys, const resp::ReplyWriter& reply) {
+  constexpr size_t kAlwaysBytes = 16 << 20;
+  if (keys.in_write() && !keys.feature_level().has_bounded_scripts()) return SIZE_MAX;
+  return std::max(reply.room(), kAlwaysBytes);
+}
+
 bool is_executable(const CommandTable& table, std::string_view data) {
   const auto is_known = [&](Args args) { return find_loggable(table, args) != nullptr; };
   const std::optional<BatchIdentity> identity = identity_of(data);

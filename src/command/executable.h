@@ -21,6 +21,9 @@ inline constexpr std::string_view kViewLost =
 // `reply` is incomplete(), it gets exactly one whole reply: kViewLost if the view was lost.
 void run_read(const Read& read, Keyspace& keys, Args args, resp::ReplyWriter& reply);
 
+// How much memory a read may use to prepare its reply. If it needs more, it leaves the reply out.
+size_t working_bytes_max(const Keyspace& keys, const resp::ReplyWriter& reply);
+
 // Whether a write outside of transactions makes its client wait if there is nothing for it.
 inline bool is_blocking(const CommandSpec& spec, Args args) {
   const auto* write = std::get_if<Write>(&spec.handler);

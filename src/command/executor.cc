@@ -18,6 +18,7 @@
 #include "state/collection/stored.h"
 #include "state/database.h"
 #include "state/grace.h"
+#include "state/memory/portions.h"
 
 namespace kvorum::command {
 
@@ -26,16 +27,15 @@ namespace {
 // Removes keys that are due, earliest first. All of them share one revision, whose history
 // has a limit. So the rest stay for later once the snapshots of strings fill a part.
 void expire_due(Keyspace& keys, uint64_t most, uint64_t part_weight_max) {
-  std::vector<std::string> due;
   if (most == 0) return;
-  keys.view().for_each_due(keys.now(), [&](UnixMillis, std::string_view key) {
-    due.emplace_back(key);
-    return due.size() < most;
-  });
-  for (const std::string& key : due) {
+  const auto walk = [&keys](std::optional<std::string_view>, const AddName& add) {
+    keys.view().for_each_due(keys.now(),
+                             [&](UnixMillis, std::string_view key) { return add(key); });
+  };
+  handle_in_portions(keys, most, walk, [&](const std::string& key) {
     keys.expire_stored(key);
-    if (keys.snapshot_bytes() >= part_weight_max && keys.feature_level().has_any_size()) break;
-  }
+    return keys.snapshot_bytes() < part_weight_max || !keys.feature_level().has_any_size();
+  });
   do_due_work(keys, most);
 }
 
@@ -102,6 +102,7 @@ void run_write_at_level(const CommandSpec& spec, Keyspace& keys, Args args,
   if (keys.keys().databases().awaits_repair(keys.database())) {
     return reply.error(errors::kDatabaseInRepair);
   }
+  keys.script().is_running = runs_script(spec);
   keys.begin_write();
   std::get<Write>(spec.handler).run(keys, args, reply);
   keys.end_write();
@@ -214,7 +215,9 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   BatchReader reader(entry.data);
   const uint64_t items_done = transaction.applied_state().items_done;
   uint64_t revision = transaction.applied_state().revision;
-  Keyspace keys(space_.begin(transaction, entry.stamp), entry.stamp,
+  const bool has_one_meter = transaction.applied_state().configuration->level.has_one_meter();
+  meter_ = has_one_meter ? &one_meter_ : &early_meter_;
+  Keyspace keys(meter_->begin(transaction, entry.stamp), entry.stamp,
                 entry.id.index.value() + items_done, reader.value_bytes_max(), events, history_);
   begin_part(transaction, keys, replies != nullptr);
   keys.set_work_limits(reader.work_limits());
@@ -222,6 +225,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   if (items_done == 0) out.clear();
   read_bytes_max_ = replies == nullptr ? 0 : out.bytes.size() + read_reply_bytes_max(keys, out);
   write_bytes_max_ = replies == nullptr ? 0 : replies->bytes_max;
+  keys.script().reply_bytes_max = write_bytes_max_ / 2;
   // Earlier parts may have returned as much as is allowed. Nodes that were restarted do not know.
   const uint64_t returned_max = keys.size_limits().reply_bytes_max;
   if (items_done > 0 && returned_max < kNoLimit)
@@ -268,7 +272,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   history_.end();
   caches_.end();
   keys.finish();
-  space_.end();
+  meter_->end();
   if (part) {
     transaction.set_partly_applied(item, revision);
   } else {
@@ -286,11 +290,13 @@ void Executor::begin_part(storage::Transaction& transaction, Keyspace& keys, boo
   caches_.begin(transaction);
   keys.attach(caches_, uses_);
   keys.set_audit(audit_);
+  keys.set_sort_bytes(sort_bytes_);
   refused_in_part_ = 0;
   lacked_space_ = false;
   users_version_.reset();
-  keys.script().messages = &messages_;
-  keys.script().space = &space_;
+  keys.script().meter = meter_;
+  if (meter_ == &early_meter_) keys.script().early_meter = &early_meter_;
+  keys.script().messages = collects_messages_ ? &messages_ : nullptr;
   keys.script().trace = has_client ? &trace_ : nullptr;
   if (!has_client) keys.ignore_misses();
 }
@@ -350,7 +356,8 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
                         ReplyBuffer* replies) {
   if (std::holds_alternative<BatchCommand>(item_) ||
       std::holds_alternative<BatchTransaction>(item_)) {
-    trace_.begin(replies != nullptr && replies->script_arguments);
+    trace_.begin(replies != nullptr && replies->script_arguments,
+                 replies != nullptr && !replies->scripts.empty());
     const uint64_t weight_before = keys.weight();
     if (!run_commands(id, keys, reply, replies)) return false;
     clean_up_after(keys, keys.weight() - weight_before);
@@ -367,7 +374,7 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
   } else if (auto* grace = std::get_if<BatchGrace>(&item_)) {
     extend_deadlines(keys, grace->prefix, keys.now() + grace->milliseconds);
   } else if (auto* budget = std::get_if<BatchSpaceBudget>(&item_)) {
-    space_.set_limit(budget->limit, budget->spare);
+    meter_->set_limit(budget->limit, budget->spare);
   }
   caches_.settle(keys);
   if (caches_.take_oversized() && stores_values() && !keys.failed()) {
@@ -401,16 +408,19 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
     return true;
   }
   std::string error;
-  space_.begin_item();
+  const bool is_judged = meter_ == &early_meter_ || !is_nodes_own();
+  if (is_judged) meter_->begin_write();
   if (const auto* command = std::get_if<BatchCommand>(&item_)) {
     run_command(keys, command->args, reply.buffer(), reply.protocol(), replies != nullptr);
     error.swap(keys.script().stop_error);
   } else {
     error = run_transaction(id.second, keys, std::get<BatchTransaction>(item_), reply, replies);
   }
-  if (space_.stopped() || (error.empty() && !space_.end_item(keys))) error = kDoesNotFit;
+  if (meter_->stopped() || (error.empty() && is_judged && !meter_->end_write(keys))) {
+    error = kDoesNotFit;
+  }
   // Once the store has failed, commands no longer see what they see on other nodes.
-  if (!error.empty() && !space_.store_failed()) abandoned_.emplace(id, error);
+  if (!error.empty() && !meter_->store_failed()) abandoned_.emplace(id, error);
   return error.empty();
 }
 
@@ -421,6 +431,14 @@ const acl::User* Executor::user_with(std::string_view permissions) {
     user_ = std::make_shared<const acl::User>(acl::decode_user(permissions));
   }
   return user_.get();
+}
+
+// What only nodes log, such as the users, has limits of its own. So whoever fills the disks can
+// still be locked out.
+bool Executor::is_nodes_own() const {
+  const auto is_own = [this](Args args) { return has_flag(row_of(args), kFlagOnlyInLog); };
+  if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_own(command->args);
+  return std::ranges::all_of(std::get<BatchTransaction>(item_).commands, is_own);
 }
 
 bool Executor::has_script() const {
@@ -463,7 +481,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
   const uint64_t effects_before = effects();
   if (write != nullptr) {
     if (audit_ != nullptr) audit_->begin_command(spec.name == "users" ? "acl" : spec.name);
-    space_.begin_command(spec, false);
+    if (meter_ == &early_meter_) early_meter_.begin_command(spec, false);
     run_write_at_level(spec, keys, args, reply);
     if (!keys.changed() && effects() != effects_before && !has_flag(spec, kFlagOnlyInLog)) {
       ++tally_.changes;
@@ -510,7 +528,7 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
     const resp::Protocol protocol =
         replies == nullptr ? reply.protocol() : replies->protocol_of(item, i, reply.protocol());
     reads &= run_command(keys, transaction.commands[i], reply.buffer(), protocol, reads);
-    if (space_.stopped()) return std::string(kDoesNotFit);
+    if (meter_->stopped()) return std::string(kDoesNotFit);
     if (!keys.script().stop_error.empty()) return keys.script().stop_error;
     if (keys.weight() > weight_max) return too_heavy(keys);
     if (keys.script().steps > steps_max) {

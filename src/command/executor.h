@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "command/batch.h"
+#include "command/early_meter.h"
 #include "command/lookahead.h"
 #include "command/riders.h"
-#include "command/space_guard.h"
 #include "command/table.h"
 #include "raft/types.h"
 #include "resp/protocol.h"
@@ -97,10 +97,10 @@ void apply_configuration(storage::Transaction& transaction,
 
 class Executor {
  public:
-  // The table must outlive the executor. Only tests change `part_weight_max`: all nodes need the
-  // same.
-  explicit Executor(const CommandTable& table, uint64_t part_weight_max = kPartWeightMax)
-      : table_(table), part_weight_max_(part_weight_max) {}
+  // The table must outlive the executor. Only tests change the limits: all nodes need the same.
+  explicit Executor(const CommandTable& table, uint64_t part_weight_max = kPartWeightMax,
+                    MeterLimits meter_limits = {})
+      : table_(table), part_weight_max_(part_weight_max), one_meter_(history_, meter_limits) {}
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
@@ -120,6 +120,9 @@ class Executor {
   // Without them, no use of a key is noted.
   void set_key_uses(KeyUses& uses) { uses_ = &uses; }
 
+  // See Keyspace::sort_bytes().
+  void set_sort_bytes(uint64_t bytes) { sort_bytes_ = bytes; }
+
   // The weight of the last call's changes.
   uint64_t weight() const { return weight_; }
 
@@ -137,6 +140,8 @@ class Executor {
   }
   // After a rollback, if other entries may take the place of those that were executed.
   void forget_abandoned() { abandoned_.clear(); }
+  // False if nobody will get what scripts publish from now on.
+  void collect_messages(bool wanted) { collects_messages_ = wanted; }
   // What scripts have published. Call this after every commit.
   std::vector<ScriptMessage> take_messages() { return std::exchange(messages_, {}); }
   // Whether users may have changed since the last call.
@@ -159,6 +164,7 @@ class Executor {
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
   const acl::User* user_with(std::string_view permissions);
+  bool is_nodes_own() const;
   bool has_script() const;
   bool stores_values() const;
   bool overfills_cache(Keyspace& keys) const;
@@ -173,8 +179,11 @@ class Executor {
 
   const CommandTable& table_;
   const uint64_t part_weight_max_;
+  uint64_t sort_bytes_ = kSortBytesMin;
   HistoryRecorder history_;
-  SpaceGuard space_{history_};
+  Meter one_meter_;
+  EarlyMeter early_meter_{history_};
+  Meter* meter_ = nullptr;  // one of these, for the current part
   CacheKeeper caches_;
   KeyUses* uses_ = nullptr;
   AuditRecorder* audit_ = nullptr;
@@ -194,6 +203,7 @@ class Executor {
   size_t read_bytes_max_ = 0;
   size_t write_bytes_max_ = 0;
   std::vector<ScriptMessage> messages_;
+  bool collects_messages_ = true;
   bool shared_changed_ = false;
   // The permissions that were decoded last.
   std::string permissions_;

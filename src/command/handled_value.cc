@@ -93,15 +93,29 @@ std::optional<storage::Record> peek_value(Keyspace& keys, std::string_view key,
 }
 
 // Something can always be returned, however long it is.
-bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply) {
+bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply, uint64_t elements) {
   const uint64_t reply_bytes = bytes + kReplyFrameBytes;
   const uint64_t before = keys.returned_bytes();
   if (before > 0 && before + reply_bytes > keys.size_limits().reply_bytes_max) {
     reply.error(kNotReturned);
     return false;
   }
+  const uint64_t held_max = keys.script().is_running ? 0 : keys.work_limits().returned_bytes_max;
+  const uint64_t held = keys.popped_bytes();
+  if (held_max != 0 && held + reply_bytes > held_max && (held > 0 || elements > 1)) {
+    reply.error(
+        "ERR the reply would exceed server.max_pending_bytes, so nothing was removed: ask for less "
+        "at once");
+    return false;
+  }
+  if (held_max != 0) keys.count_popped(reply_bytes);
   keys.count_returned(reply_bytes);
   reply.reserve(reply_bytes);
+  // A buffer that grows in steps would need half as much again.
+  constexpr uint64_t kReservedBytesMin = 8 << 20;
+  if (reply_bytes >= kReservedBytesMin && reply.buffer_bytes_max() > 0) {
+    reply.buffer().reserve(reply.buffer().size() + reply_bytes);
+  }
   return true;
 }
 

@@ -34,9 +34,11 @@ inline constexpr std::string_view kNotReturned =
 
 // For writes that remove what they return, such as LPOP: the reply is all that is left of it, so it
 // must arrive. Call this before removing so many bytes of elements. Then the reply has room for
-// them, no matter what others return in the same log entry. False: it exceeds
-// SizeLimits::reply_bytes_max, and kNotReturned was written.
-[[nodiscard]] bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply);
+// them, no matter what others return in the same log entry. False: an error was written,
+// because that exceeds SizeLimits::reply_bytes_max, or what the client's node can hold. That node
+// takes one element of any size, or nobody could remove it from a queue.
+[[nodiscard]] bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply,
+                              uint64_t elements = 1);
 
 // Limits how much one command reads from keys that it names (BITOP, PFMERGE) to
 // SizeLimits::read_bytes_max.

@@ -41,7 +41,7 @@ void RiderRunner::run(const Riders& riders, size_t item, const Keyspace& applier
     Keyspace keys(applier, revision, splitmix64(random_) + applier.now());
     keys.set_work_limits(riders.work_limits);
     keys.set_uses(applier.uses(), riders[next].touches);
-    trace_.begin(script_arguments);
+    trace_.begin(script_arguments, !out.scripts.empty());
     keys.script().trace = &trace_;
     keys.script().user = riders[next].user.get();
     run_commands(riders, riders[next], keys, out);

@@ -136,7 +136,6 @@ enum Flag : uint32_t {
   kFlagSetsSession = 1 << 18,  // changes how the connection's later commands run
   kFlagPops = 1 << 19,         // removes or delivers values, which arrive only in its reply
   kFlagPublishes = 1 << 20,
-  kFlagFreesSpace = 1 << 21,     // only removes, although it has no kFlagWrite
   kFlagChangesShared = 1 << 22,  // client loops keep copies of what it changes, such as the users
   kFlagSelectsKeys = 1 << 23,    // a write that finds its keys when it runs
   kFlagMovesValues = 1 << 24,    // gives values other names: that of its first key, or all

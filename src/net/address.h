@@ -33,6 +33,11 @@ std::string_view without_port(std::string_view address);
 // The same without the brackets.
 std::string_view host_of(std::string_view address);
 
+// By its spelling alone, so nothing is resolved.
+inline bool is_loopback_host(std::string_view host) {
+  return host.starts_with("127.") || host == "::1" || host == "[::1]" || host == "localhost";
+}
+
 // An address in the kernel's format.
 struct SocketAddress {
   int family() const { return storage.ss_family; }

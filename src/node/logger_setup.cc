@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/last_words.h"
+#include "base/overflow.h"
 #include "base/queued_sink.h"
 #include "net/library_messages.h"
 
@@ -119,10 +120,21 @@ spdlog::sink_ptr open_logger_output(const Config::Log& options) {
       std::vector<spdlog::sink_ptr>{std::make_shared<SyslogSink>(options), output});
 }
 
-// The runtime describes an uncaught exception on standard error.
+void explain_lack_of_memory() {
+  try {
+    if (const std::exception_ptr error = std::current_exception()) std::rethrow_exception(error);
+  } catch (const std::bad_alloc&) {
+    overflow::die_if_enabled();
+  } catch (...) {
+    return;
+  }
+}
+
+// The runtime describes any other uncaught exception on standard error.
 void bound_terminate_handler() {
   static const std::terminate_handler describe = std::get_terminate();
   std::set_terminate([] {
+    explain_lack_of_memory();
     begin_last_words(FatalEnd::kAbort);
     describe();
   });

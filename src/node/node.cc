@@ -76,6 +76,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
                                          const GoOnWaiting& go_on) {
   fit_http(config);
   fit_clients(config);
+  if (Status s = fit_to_disk(config); !s) return tl::unexpected(s.error());
   // From now on this is the size that the engine really has, because other limits depend on it.
   config.storage.cache_bytes = cache_bytes_of(config);
   if (config.storage.cache_bytes >= kRoomyCacheBytes) let_huge_blocks_last();
@@ -294,7 +295,9 @@ void Node::make_stages(raft::Recovered recovered, const replica::Incarnation& in
   write_host_.host(*log_writer_);
   applier_ =
       std::make_unique<replica::Applier>(*store_, table_, clock_, state_, loops_, write_host_);
+  applier_->limit_events(log_memory_of(config_).event_bytes);
   if (!state_.read_only.load()) applier_->allow_early_execution();
+  applier_->set_sort_bytes(std::max(command::kSortBytesMin, config_.storage.cache_bytes / 8));
   write_host_.host(*applier_);
   snapshotter_ = std::make_unique<replica::Snapshotter>(*store_, clock_, state_, loops_,
                                                         snapshotter_thread_.waker());
@@ -410,7 +413,7 @@ Status Node::run(bool handle_signals) {
   archive_thread_.start();
   backup_thread_.start();
   scrub_thread_.start();
-  rdb_exporter_ = std::make_unique<RdbExporter>(*store_, settings_);
+  rdb_exporter_ = std::make_unique<RdbExporter>(*store_, settings_, *state_.spare_room);
   services_->rdb_exporter = rdb_exporter_.get();
   peers_->start();
   tick_timer_ = std::make_unique<net::Timer>(control_, [this] { tick(); });
@@ -475,7 +478,7 @@ void Node::hand_over() {
 }
 
 void Node::tick() {
-  if (state_.space.is_measure_due() || disk_.is_look_due()) measure_disk();
+  if (disk_.is_measure_due()) measure_disk();
   raft_->post(replica::RaftStage::Tick{});
   topology_->look();
   if (state_.has_peers.load()) loops_.use_cluster_ids(identity_.run);
@@ -501,18 +504,8 @@ void Node::save_feature_level() {
 }
 
 storage::StoreStats Node::measure_disk() {
-  const uint64_t min_free_bytes = settings_.snapshot()->storage.min_free_bytes;
-  const std::optional<uint64_t> used = state_.space.used();  // first, so that no write is missed
-  const storage::StoreStats stats = store_->stats();
-  state_.disk_free_bytes.store(stats.disk_bytes_free);
-  state_.disk_used_bytes.store(stats.file_bytes + stats.redo_bytes + state_.wal_bytes.load());
-  state_.store_file_bytes.store(stats.file_bytes);
-  state_.store_dirty_bytes.store(stats.cache_bytes_dirty);
   // The room that a store was given up for is for the snapshot.
-  disk_.look(margin_.look(stats, min_free_bytes),
-             gave_up_store_ ? 0 : replica::reserve_bytes_for(stats, min_free_bytes));
-  state_.space.measured(disk_.room_for_budget(min_free_bytes, used));
-  return stats;
+  return disk_.measure(*store_, settings_.snapshot()->storage.min_free_bytes, !gave_up_store_);
 }
 
 void Node::look_after_disk() {

@@ -31,7 +31,6 @@
 #include "replica/applier.h"
 #include "replica/archive_feed.h"
 #include "replica/backup_writer.h"
-#include "replica/disk_margin.h"
 #include "replica/disk_watch.h"
 #include "replica/log_reader.h"
 #include "replica/log_writer.h"
@@ -159,9 +158,8 @@ class Node {
   Certificates certificates_;
   SystemClock clock_;
   replica::NodeState state_;
-  replica::DiskWatch disk_{folder_.path(), state_};
-  replica::DiskMargin margin_{state_};
-  replica::PeriodicCheckpoints checkpoints_{clock_, state_, disk_};
+  replica::DiskWatch disk_{folder_.path(), state_, backup_folder_of(config_)};
+  replica::PeriodicCheckpoints checkpoints_{clock_, state_};
   replica::SpaceReclaimer reclaimer_{clock_, state_};
   NodeIdentity identity_;
   command::CommandTable table_;

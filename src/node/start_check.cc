@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/disk.h"
 #include "checks/settings.h"
 #include "config/text.h"
 #include "frontend/dns/settings.h"
@@ -18,6 +19,7 @@
 #include "node/folder/data_folder.h"
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
+#include "replica/disk_watch.h"
 #include "server/client/renamed_commands.h"
 #include "server/client/settings/configured_users.h"
 #include "server/commands/command_rows.h"
@@ -168,6 +170,30 @@ Result<std::optional<RedisFiles>> examine_redis_files(const Config& config) {
   return RedisFiles::examine(config, joins ? Start::kJoins : Start::kLoads);
 }
 
+Status fit_to_disk(Config& config) {
+  constexpr uint64_t kDiskBytesMin = 48 << 20;
+  constexpr uint64_t kWholeHistoryDiskBytes = 512 << 20;
+  // For the log, an empty store, and a checkpoint.
+  constexpr uint64_t kOwnBytesMin = 16 << 20;
+  const std::string& folder = config.node.data_dir;
+  const DiskSpace disk = disk_space(existing_part_of(folder).c_str()).value_or(DiskSpace());
+  if (disk.total == 0) return ok();
+  uint64_t& min_free = config.storage.min_free_bytes;
+  uint64_t& history = config.watch.history.max_bytes;
+  if (!config.given.min_free_bytes) min_free = std::min(min_free, disk.unit());
+  if (!config.given.history_max_bytes && disk.total < kWholeHistoryDiskBytes) {
+    history = std::min(history, disk.total / 8);
+  }
+  const uint64_t reserve = replica::reserve_bytes_for(disk, 0, min_free);
+  const uint64_t needed =
+      config.given.min_free_bytes ? min_free + reserve + kOwnBytesMin : kDiskBytesMin;
+  std::error_code error;
+  if (disk.total >= needed || std::filesystem::exists(folder + "/identity", error)) return ok();
+  return fail("the disk of {} has {} MiB, but a node needs {} MiB{}: use a larger disk", folder,
+              disk.total >> 20, (needed + (1 << 20) - 1) >> 20,
+              config.given.min_free_bytes ? " with this storage.min_free_bytes" : "");
+}
+
 StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   StartProblems problems;
   const auto note = [&problems](const auto& result) {
@@ -179,7 +205,9 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   note(check_writable("server.pid_file", server.pid_file, folders_above(server.pid_file, config)));
   note(check_writable("server.unix_socket", server.unix_socket,
                       folders_above(server.unix_socket, config)));
-  const Status folder = check_data_folder(config.node.data_dir);
+  Config fitted = config;
+  const Status folder =
+      check_data_folder(config.node.data_dir).and_then([&] { return fit_to_disk(fitted); });
   if (!folder && !has_data_dir_flag && start_may_use_another_folder(config)) {
     problems.warnings.push_back(
         fmt::format("{}. If the node starts with --data-dir, add that flag to the check",

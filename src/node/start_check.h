@@ -20,6 +20,10 @@ struct StartProblems {
 // Also a part of every start.
 Result<std::optional<RedisFiles>> examine_redis_files(const Config& config);
 
+// Also a part of every start. Lowers the defaults that a small disk has no room for. Fails if the
+// data folder is new, and its disk could never take a write.
+Status fit_to_disk(Config& config);
+
 StartProblems check_start(const Config& config, bool has_data_dir_flag);
 
 }  // namespace kvorum::server

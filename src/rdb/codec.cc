@@ -125,18 +125,18 @@ bool is_intact(std::string_view payload, Versions versions) {
   return payload.size() > kFooterBytes && has_footer(payload, versions);
 }
 
-std::optional<Value> decode(std::string_view payload, Versions versions) {
-  return is_intact(payload, versions) ? decode_unchecked(payload) : std::nullopt;
+std::optional<Value> decode(std::string_view payload, Versions versions, const Parts* parts) {
+  return is_intact(payload, versions) ? decode_unchecked(payload, parts) : std::nullopt;
 }
 
-std::optional<Value> decode_unchecked(std::string_view payload) {
+std::optional<Value> decode_unchecked(std::string_view payload, const Parts* parts) {
   if (payload.size() <= kFooterBytes) return std::nullopt;
   if (!exists_in(version_of(payload), static_cast<Type>(payload.front()))) return std::nullopt;
-  return decode_body(payload.substr(0, payload.size() - kFooterBytes));
+  return decode_body(payload.substr(0, payload.size() - kFooterBytes), parts);
 }
 
-std::optional<Value> decode_body(std::string_view body) {
-  Reader reader(body, memory_bytes_max(body.size()));
+std::optional<Value> decode_body(std::string_view body, const Parts* parts) {
+  Reader reader(body, memory_bytes_max(body.size()), parts);
   const auto type = static_cast<Type>(reader.u8());
   std::optional<Value> value = read_value(type, reader);
   return reader.done() ? std::move(value) : std::nullopt;

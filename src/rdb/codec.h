@@ -42,11 +42,13 @@ constexpr size_t memory_bytes_max(size_t payload_bytes) {
 }
 
 // nullopt if the payload is not intact, its value is empty or inconsistent, or takes more memory.
-std::optional<Value> decode(std::string_view payload, Versions versions = Versions::kAll);
+// With `parts`, the result is the last part, and the others may have been taken before a failure.
+std::optional<Value> decode(std::string_view payload, Versions versions = Versions::kAll,
+                            const Parts* parts = nullptr);
 // Accepts any version and checksum: newer servers still use the known encodings for most values.
-std::optional<Value> decode_unchecked(std::string_view payload);
+std::optional<Value> decode_unchecked(std::string_view payload, const Parts* parts = nullptr);
 // Of a type and a value without anything after them.
-std::optional<Value> decode_body(std::string_view body);
+std::optional<Value> decode_body(std::string_view body, const Parts* parts = nullptr);
 
 // A hash with deadlines can only be read by Redis 7.4 and later. A consumer's `active_ms` is lost.
 // Only a stream may be empty.

@@ -10,6 +10,7 @@
 //
 // `first` is the earliest deadline. A field's deadline is `first` + `after` - 1; 0: none.
 #include <algorithm>
+#include <utility>
 
 #include "base/parse_number.h"
 #include "rdb/listpack.h"
@@ -22,6 +23,17 @@ namespace {
 
 // Redis' limit for the deadline of a field.
 constexpr uint64_t kDeadlineMax = (uint64_t{1} << 46) - 1;
+
+Hash checked_hash(Hash hash, Reader& reader) {
+  std::vector<std::string_view> names;
+  names.reserve(hash.fields.size());
+  for (const Field& field : hash.fields) {
+    reader.expect(field.deadline <= kDeadlineMax);
+    names.emplace_back(field.name);
+  }
+  reader.expect(are_distinct(names));
+  return hash;
+}
 
 // `width` elements for each field.
 Hash hash_of(std::vector<std::string>&& elements, size_t width, Reader& reader) {
@@ -42,6 +54,7 @@ Hash read_fields(bool expiring, Reader& reader) {
   const uint64_t count = reader.count();
   reader.expect(first <= kDeadlineMax);
   for (uint64_t i = 0; i < count && reader.ok(); ++i) {
+    if (reader.is_part_full()) reader.pass_on(checked_hash(std::exchange(hash, {}), reader));
     Field field;
     const uint64_t after = expiring ? reader.length() : 0;
     reader.expect(after <= kDeadlineMax);
@@ -57,6 +70,7 @@ Hash read_valkey_fields(Reader& reader) {
   Hash hash;
   const uint64_t count = reader.count();
   for (uint64_t i = 0; i < count && reader.ok(); ++i) {
+    if (reader.is_part_full()) reader.pass_on(checked_hash(std::exchange(hash, {}), reader));
     Field field;
     field.name = reader.string();
     field.value = reader.string();
@@ -91,15 +105,7 @@ Hash read_any_hash(Type type, Reader& reader) {
 }  // namespace
 
 Hash read_hash(Type type, Reader& reader) {
-  Hash hash = read_any_hash(type, reader);
-  std::vector<std::string_view> names;
-  names.reserve(hash.fields.size());
-  for (const Field& field : hash.fields) {
-    reader.expect(field.deadline <= kDeadlineMax);
-    names.emplace_back(field.name);
-  }
-  reader.expect(are_distinct(names));
-  return hash;
+  return checked_hash(read_any_hash(type, reader), reader);
 }
 
 void write(const Hash& hash, std::string& out) {

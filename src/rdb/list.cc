@@ -5,6 +5,7 @@
 //   kListOfZiplists = count:length ziplist*
 //   kListOfNodes    = count:length (1:length string | 2:length listpack)*       an element, or many
 #include <iterator>
+#include <utility>
 
 #include "rdb/listpack.h"
 #include "rdb/types.h"
@@ -25,15 +26,14 @@ void append_elements(std::vector<std::string>&& from, List& list) {
                        std::make_move_iterator(from.end()));
 }
 
-void read_list_node(Reader& reader, List& list) {
+std::vector<std::string> read_list_node(Type type, Reader& reader) {
+  if (type == Type::kListOfZiplists) return read_ziplist(reader);
   const uint64_t kind = reader.length();
-  if (kind == kPlain) {
-    list.elements.push_back(reader.string());
-  } else if (kind == kPacked) {
-    append_elements(read_listpack(reader), list);
-  } else {
-    reader.fail();
-  }
+  if (kind == kPacked) return read_listpack(reader);
+  std::vector<std::string> plain;
+  reader.expect(kind == kPlain);
+  if (reader.ok()) plain.push_back(reader.string());
+  return plain;
 }
 
 }  // namespace
@@ -42,13 +42,18 @@ List read_list(Type type, Reader& reader) {
   if (type == Type::kListZiplist) return {read_ziplist(reader)};
   List list;
   const uint64_t count = reader.count();
+  // Nodes may be empty, but no part may be, not even the last one. So a part ends before an
+  // element.
+  const auto end_full_part = [&] {
+    if (reader.is_part_full() && !list.elements.empty()) reader.pass_on(std::exchange(list, {}));
+  };
   for (uint64_t i = 0; i < count && reader.ok(); ++i) {
     if (type == Type::kList) {
+      end_full_part();
       list.elements.push_back(reader.string());
-    } else if (type == Type::kListOfZiplists) {
-      append_elements(read_ziplist(reader), list);
-    } else {
-      read_list_node(reader, list);
+    } else if (std::vector<std::string> node = read_list_node(type, reader); !node.empty()) {
+      end_full_part();
+      append_elements(std::move(node), list);
     }
   }
   return list;

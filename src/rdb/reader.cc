@@ -22,6 +22,11 @@ bool Reader::claim(size_t bytes) {
   return ok();
 }
 
+void Reader::pass_on(const Value& part) {
+  expect(ok() && parts_->take(part));
+  left_before_part_ = memory_left_;
+}
+
 uint64_t Reader::length() {
   return length_after(u8());
 }

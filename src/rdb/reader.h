@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "rdb/value.h"
 
 namespace kvorum::rdb {
 
@@ -44,7 +45,9 @@ std::optional<uint64_t> read_length(uint8_t first, const Take& take) {
 class Reader {
  public:
   // Fails when the strings and elements that were read take more than `memory_bytes_max`.
-  Reader(std::string_view in, size_t memory_bytes_max) : in_(in), memory_left_(memory_bytes_max) {}
+  // `parts` may be null.
+  Reader(std::string_view in, size_t memory_bytes_max, const Parts* parts = nullptr)
+      : in_(in), memory_left_(memory_bytes_max), parts_(parts), left_before_part_(memory_left_) {}
 
   bool ok() const { return in_.ok(); }
   // True if everything was read without an error.
@@ -56,6 +59,12 @@ class Reader {
   }
   // Announces memory for something that was or will be read. Returns ok().
   bool claim(size_t bytes);
+
+  // Ask this between two elements. If it is true, pass on those that were read so far.
+  bool is_part_full() const {
+    return parts_ != nullptr && left_before_part_ - memory_left_ >= parts_->bytes_max;
+  }
+  void pass_on(const Value& part);
 
   uint8_t u8() { return in_.u8(); }
   uint64_t u64_le() { return in_.u64_le(); }
@@ -72,6 +81,8 @@ class Reader {
 
   ByteReader in_;
   size_t memory_left_;
+  const Parts* parts_;
+  size_t left_before_part_;
 };
 
 // About what an element takes besides its bytes. Not `sizeof`, because all nodes must accept the

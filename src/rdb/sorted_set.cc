@@ -10,6 +10,7 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <utility>
 
 #include "rdb/listpack.h"
 #include "rdb/types.h"
@@ -42,10 +43,25 @@ double read_score(Type type, Reader& reader) {
   return parse_score(reader.raw(size));
 }
 
+SortedSet in_order(SortedSet set, Reader& reader) {
+  std::vector<std::string_view> names;
+  for (const Scored& scored : set.members) {
+    if (std::isnan(scored.score)) {
+      reader.fail();
+      return {};  // it could not be sorted
+    }
+    names.emplace_back(scored.member);
+  }
+  reader.expect(are_distinct(names));
+  std::ranges::sort(set.members);
+  return set;
+}
+
 SortedSet read_scored(Type type, Reader& reader) {
   SortedSet set;
   const uint64_t count = reader.count();
   for (uint64_t i = 0; i < count && reader.ok(); ++i) {
+    if (reader.is_part_full()) reader.pass_on(in_order(std::exchange(set, {}), reader));
     std::string member = reader.string();
     set.members.push_back({read_score(type, reader), std::move(member)});
   }
@@ -73,18 +89,7 @@ std::string format_score(double score) {
 
 SortedSet read_sorted_set(Type type, Reader& reader) {
   const bool packed = type == Type::kSortedSetZiplist || type == Type::kSortedSetListpack;
-  SortedSet set = packed ? read_packed_scores(type, reader) : read_scored(type, reader);
-  std::vector<std::string_view> names;
-  for (const Scored& scored : set.members) {
-    if (std::isnan(scored.score)) {
-      reader.fail();
-      return {};  // it could not be sorted
-    }
-    names.emplace_back(scored.member);
-  }
-  reader.expect(are_distinct(names));
-  std::ranges::sort(set.members);
-  return set;
+  return in_order(packed ? read_packed_scores(type, reader) : read_scored(type, reader), reader);
 }
 
 void write(const SortedSet& set, std::string& out) {

@@ -106,19 +106,19 @@ void drop_producers(Reader& reader) {
 
 // Redis 7 began to count the entries that a group has read. For older streams, it knows the number
 // only at both ends.
-std::optional<uint64_t> estimate_read(const Stream& stream, StreamId id) {
-  if (stream.entries.empty() || id < stream.entries.front().id) return 0;
+std::optional<uint64_t> estimate_read(const Stream& stream, StreamId first, StreamId id) {
+  if (stream.entries.empty() || id < first) return 0;
   if (id == stream.last_id) return stream.entries_added;
-  if (id == stream.entries.front().id) return 1;
+  if (id == first) return 1;
   return std::nullopt;
 }
 
-Group read_group(Type type, const Stream& stream, Reader& reader) {
+Group read_group(Type type, const Stream& stream, StreamId first, Reader& reader) {
   Group group;
   group.name = reader.string();
   group.last_delivered = read_id(reader);
   if (type == Type::kStream1) {
-    group.entries_read = estimate_read(stream, group.last_delivered);
+    group.entries_read = estimate_read(stream, first, group.last_delivered);
   } else if (const uint64_t read = reader.length(); read != kUnknownEntriesRead) {
     group.entries_read = read;
   }
@@ -155,7 +155,8 @@ void write_group(const Group& group, ValueWriter& writer) {
 
 Stream read_stream(Type type, Reader& reader) {
   Stream stream;
-  stream.entries = read_stream_nodes(reader);
+  StreamNodes nodes = read_stream_nodes(reader);
+  stream.entries = std::move(nodes.entries);
   const uint64_t count = reader.length();
   stream.last_id = read_id(reader);
   stream.entries_added = count;
@@ -164,12 +165,12 @@ Stream read_stream(Type type, Reader& reader) {
     stream.max_deleted_id = read_id(reader);
     stream.entries_added = reader.length();
   }
-  reader.expect(count == stream.entries.size() && stream.entries_added >= count &&
+  reader.expect(count == nodes.count && stream.entries_added >= count &&
                 (count == 0 || stream.entries.back().id <= stream.last_id));
   std::vector<std::string_view> names;
   const uint64_t groups = reader.count();
   for (uint64_t i = 0; i < groups && reader.claim(2 * kElementBytes); ++i) {
-    stream.groups.push_back(read_group(type, stream, reader));
+    stream.groups.push_back(read_group(type, stream, nodes.first, reader));
   }
   if (type >= Type::kStream4) drop_producers(reader);
   for (const Group& group : stream.groups) names.emplace_back(group.name);

@@ -157,11 +157,23 @@ StreamId read_raw_id(Reader& reader) {
   return id;
 }
 
-std::vector<StreamEntry> read_stream_nodes(Reader& reader) {
-  std::vector<StreamEntry> entries;
+StreamNodes read_stream_nodes(Reader& reader) {
+  StreamNodes nodes;
   const uint64_t count = reader.count();
-  for (uint64_t i = 0; i < count && reader.ok(); ++i) NodeReader(reader).read(entries);
-  return entries;
+  for (uint64_t i = 0; i < count && reader.ok(); ++i) {
+    const size_t before = nodes.entries.size();
+    NodeReader(reader).read(nodes.entries);
+    if (nodes.count == 0 && !nodes.entries.empty()) nodes.first = nodes.entries.front().id;
+    nodes.count += nodes.entries.size() - before;
+    if (!reader.is_part_full() || nodes.entries.size() < 2) continue;
+    // The last entry stays, because the next one is compared with it.
+    Stream part;
+    part.entries.swap(nodes.entries);
+    nodes.entries.push_back(std::move(part.entries.back()));
+    part.entries.pop_back();
+    reader.pass_on(std::move(part));
+  }
+  return nodes;
 }
 
 uint64_t write_stream_nodes(std::span<const StreamEntry> entries, std::string& out) {

@@ -24,7 +24,12 @@ StreamId read_raw_id(Reader& reader);
 // `ms` and `seq` are added to those of the node's id. Flag 1 marks a deleted entry.
 
 // Reads the number of nodes, and all nodes.
-std::vector<StreamEntry> read_stream_nodes(Reader& reader);
+struct StreamNodes {
+  uint64_t count = 0;  // of all entries, including those that were passed on as parts
+  StreamId first;
+  std::vector<StreamEntry> entries;  // not empty if there is any
+};
+StreamNodes read_stream_nodes(Reader& reader);
 // Writes only the nodes, and returns their number.
 uint64_t write_stream_nodes(std::span<const StreamEntry> entries, std::string& out);
 

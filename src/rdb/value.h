@@ -97,6 +97,15 @@ struct Stream {
 
 using Value = std::variant<String, List, Set, Hash, SortedSet, Stream>;
 
+// For a reader that must not hold a large value. Whenever the elements that were read take
+// `bytes_max`, `take` gets them as a value of their own, and returns whether to go on. Only the
+// last part of a stream has more than entries. Names are only known to be distinct within a part,
+// and a sorted set is only in order within a part.
+struct Parts {
+  size_t bytes_max = 0;
+  std::function<bool(const Value& part)> take;
+};
+
 // Every string in the value: elements, names, …
 void for_each_string(const Value& value, const std::function<void(std::string_view)>& visit);
 

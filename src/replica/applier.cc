@@ -27,8 +27,6 @@ constexpr uint64_t kTransactionBytes = 64 << 10;
 // The limit if clients of this node are waiting: they can read, and send more requests, while the
 // rest is executed.
 constexpr uint64_t kAwaitedBytes = 16 << 10;
-// Larger changes are not passed on as events. Clients that need them read the history.
-constexpr uint64_t kLiveBytesMax = 64 << 20;
 constexpr int64_t kQuickEntryNs = 10'000'000;
 constexpr int64_t kPaceFading = 8;
 
@@ -239,7 +237,6 @@ size_t Applier::apply_some(Chunk entries) {
     }
     done += attempted->entries;
     part = attempted->part;
-    if (weight_ > kLiveBytesMax) round.live.events.clear();
   }
   end_round(std::move(round), entries[done - 1].entry->id);
   return done;
@@ -255,15 +252,17 @@ Applier::Round Applier::begin_round(bool replays) {
   const auto notifies = [replays](const std::atomic<bool>& option) {
     return !replays && option.load(std::memory_order_relaxed);
   };
-  LiveEvents live(&state_.interest, {.misses = notifies(state_.notifies_misses),
-                                     .new_keys = notifies(state_.notifies_new_keys),
-                                     .replaced_values = notifies(state_.notifies_replaced),
-                                     .hash_fields = notifies(state_.notifies_fields)});
+  LiveEvents live(&state_.interest,
+                  {.misses = notifies(state_.notifies_misses),
+                   .new_keys = notifies(state_.notifies_new_keys),
+                   .replaced_values = notifies(state_.notifies_replaced),
+                   .hash_fields = notifies(state_.notifies_fields)},
+                  event_bytes_max_);
   if (wanted && !replays) live.events.keep_all();
   live.after = state_.revision.load(std::memory_order_relaxed);
   outcomes_.clear();
   slow_.clear();
-  weight_ = 0;
+  executor_.collect_messages(!replays);
   began_ = clock_.monotonic();
   return {listeners, wanted, replays, std::move(live)};
 }
@@ -276,7 +275,7 @@ void Applier::end_round(Round round, raft::EntryId last) {
   // Clients that subscribed in the meantime may have read the state before these changes.
   const bool unheard =
       state_.interest.version() != round.listeners && (!wanted || live.events.may_lack_wanted());
-  if (unheard || (wanted && weight_ > kLiveBytesMax) || live.events.overflowed()) {
+  if (unheard || live.events.overflowed()) {
     clients_.events_skipped();
     live = LiveEvents();
   }
@@ -286,7 +285,7 @@ void Applier::end_round(Round round, raft::EntryId last) {
 }
 
 Applier::Mark Applier::mark(const command::EventBatch& events) const {
-  return {events.size(), outcomes_.size(), slow_.size(), weight_, begun_.replies.mark()};
+  return {events.size(), outcomes_.size(), slow_.size(), begun_.replies.mark()};
 }
 
 void Applier::take_back(const Mark& mark, command::EventBatch& events) {
@@ -297,7 +296,6 @@ void Applier::take_back(const Mark& mark, command::EventBatch& events) {
   if (outcomes_.size() > mark.outcomes) begun_ = std::move(outcomes_[mark.outcomes].second);
   outcomes_.erase(outcomes_.begin() + static_cast<ptrdiff_t>(mark.outcomes), outcomes_.end());
   slow_.erase(slow_.begin() + static_cast<ptrdiff_t>(mark.slow), slow_.end());
-  weight_ = mark.weight;
   begun_.replies.cut(mark.begun);
   begun_.slow.clear();
 }
@@ -327,7 +325,6 @@ std::optional<Applier::Attempt> Applier::execute_some(Chunk entries,
     if (committed.origin) bytes_max = kAwaitedBytes;
     const Executed executed = execute(committed, transaction, events);
     if (executed == Executed::kFailed) return std::nullopt;
-    weight_ += executor_.weight();
     done.part = executed == Executed::kPart;
     if (done.part) break;
     bytes += committed.entry->bytes() + executor_.weight() + begun_.replies.bytes.size() +
@@ -350,9 +347,8 @@ bool Applier::commit(storage::Transaction& transaction, const Round& round, bool
   }
   if (executor_.take_shared_changed()) state_.shared_version.fetch_add(1);
   publish(executed_);
-  for (command::ScriptMessage& message : executor_.take_messages()) {
-    if (round.replays) continue;
-    clients_.published(std::move(message.channel), std::move(message.text), message.shard);
+  if (auto messages = executor_.take_messages(); !messages.empty()) {
+    clients_.published(std::move(messages));
   }
   return true;
 }
@@ -379,7 +375,7 @@ bool Applier::is_briefly_executed(const CommittedEntry& committed) const {
          state_.feature_level.load(std::memory_order_relaxed).has_all_rows() &&
          committed.entry->kind == raft::EntryKind::kCommands &&
          (committed.origin ? committed.origin->brief : command::is_brief_batch(table_, data)) &&
-         (!budget || command::brief_batch_fits(table_, data, budget->room()));
+         (!budget || command::brief_batch_fits(data, budget->room()));
 }
 
 void Applier::show_up_to(raft::Index index) {

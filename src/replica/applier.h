@@ -3,6 +3,7 @@
 // events to the client loops. It also replaces the state with that of a snapshot.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -39,9 +40,13 @@ class Applier final : public Stage {
   void attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapshotter);
   // Before the first entry is posted.
   void attach(command::AuditRecorder& audit) { executor_.set_audit(&audit); }
+  // Likewise. See command::Keyspace::sort_bytes().
+  void set_sort_bytes(uint64_t bytes) { executor_.set_sort_bytes(bytes); }
   // Likewise. The log ended with this entry at the start. Subscribers may have heard of it and of
   // those before it, so their messages and notifications are not sent again.
   void set_last_recovered(raft::EntryId last) { last_recovered_ = last; }
+  // Likewise. The events of a round are abridged beyond this size; see command::EventBatch.
+  void limit_events(size_t bytes) { event_bytes_max_ = std::min(event_bytes_max_, bytes); }
   // Likewise. `note` gets the last committed entry before any client can hear of that entry.
   void on_commit(std::function<void(raft::EntryId)> note) { note_commit_ = std::move(note); }
   // Before the stage runs, or on its thread.
@@ -134,7 +139,6 @@ class Applier final : public Stage {
     size_t events = 0;
     size_t outcomes = 0;
     size_t slow = 0;
-    uint64_t weight = 0;
     command::ReplyBuffer::Mark begun;
   };
   Mark mark(const command::EventBatch& events) const;
@@ -195,6 +199,7 @@ class Applier final : public Stage {
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes
   raft::EntryId last_recovered_;
+  size_t event_bytes_max_ = command::kEventBatchBytesMax;
   std::function<void(raft::EntryId)> note_commit_;
   std::atomic<bool> executes_early_{false};
   std::optional<Early> early_;
@@ -206,7 +211,6 @@ class Applier final : public Stage {
   std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;
   BatchOutcome begun_;          // of the current entry, parts of which may already be committed
   Monotonic began_{0};          // when the current entry was started
-  uint64_t weight_ = 0;         // of everything executed since events were last passed on
   std::vector<SlowNote> slow_;  // of entries that no client loop of this node waits for
   // The time of the slowest recent entry. Each faster entry reduces it.
   std::atomic<int64_t> slowest_ns_{0};

@@ -16,11 +16,14 @@ bool BackupWriter::drain() {
     const auto step = [this] { state_.backup_steps.fetch_add(1, std::memory_order_relaxed); };
     const auto may_go_on = [&, used = state_.disk_used_bytes.load()]() -> Status {
       step();
-      if (!state_.exhausts_disk(used)) return ok();
+      if (!state_.exhausts_disk(used)) return state_.spare_room->check(order.backup.folder, 0);
       return fail("the backup takes so long that its checkpoint could fill this node's disk");
     };
-    order.done(write_backup(store_, order.backup, cluster_, clock_.wall_ms(),
-                            {may_go_on, step, [this] { state_.scrub.request(); }}));
+    const Status fits = state_.spare_room->check(order.backup.folder, store_.stats().file_bytes);
+    order.done(fits.and_then([&] {
+      return write_backup(store_, order.backup, cluster_, clock_.wall_ms(),
+                          {may_go_on, step, [this] { state_.scrub.request(); }});
+    }));
   }
   inbox_.clear();
   return true;

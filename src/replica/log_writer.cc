@@ -82,9 +82,9 @@ bool LogWriter::drain() {
     } else if (auto* request = std::get_if<Compact>(&message)) {
       compact_to_ = std::max(compact_to_, request->index);
     } else if (auto* request = std::get_if<Reset>(&message)) {
-      finish();
+      finish_despite_full_disk();
       if (!unwritten_.empty()) write();
-      finish();
+      finish_despite_full_disk();
       reset(request->last);
     }
   }
@@ -93,7 +93,7 @@ bool LogWriter::drain() {
     mailbox_.post(Finish{});
     return true;
   }
-  if (!unwritten_.empty()) write();
+  if (!unwritten_.empty() && !under_way_) write();
   if (compact_to_ > raft::Index()) {
     finish();
     compact(std::exchange(compact_to_, raft::Index()));
@@ -111,10 +111,7 @@ void LogWriter::write() {
   const Monotonic began = clock_.monotonic();
   Result<storage::AppendOutcome> outcome = wal_->write(batches_);
   if (!outcome) die("write-ahead log: {}", outcome.error().message);
-  if (*outcome == storage::AppendOutcome::kDiskFull) {
-    state_.log_blocked.store(true);
-    return;
-  }
+  if (*outcome == storage::AppendOutcome::kDiskFull) return block();
   state_.log_blocked.store(false);
   under_way_ = UnderWay{unwritten_.back().token, bytes, began, clock_.monotonic() - began};
   unwritten_.clear();
@@ -149,14 +146,29 @@ void LogWriter::finish() {
   if (applier_->has_executed_early() && !wal_->sync_ends_within(kSyncPatience)) {
     applier_->take_back_early();
   }
-  if (Status synced = wal_->sync(); !synced) {
-    die("write-ahead log: {}", synced.error().message);
+  const Result<storage::AppendOutcome> synced = wal_->sync();
+  if (!synced) die("write-ahead log: {}", synced.error().message);
+  if (*synced == storage::AppendOutcome::kDiskFull) {
+    if (applier_->has_executed_early()) applier_->take_back_early();
+    disk_keeps_waiting_.store(true, std::memory_order_relaxed);
+    return block();
   }
+  state_.log_blocked.store(false, std::memory_order_relaxed);
   note_wait(began);
   const UnderWay written = *std::exchange(under_way_, std::nullopt);
   disk_keeps_waiting_.store(false, std::memory_order_relaxed);
   account(written);
   raft_->post(RaftStage::Persisted{written.token});
+}
+
+void LogWriter::finish_despite_full_disk() {
+  for (finish(); under_way_; finish()) disk_.wait_for_room();
+}
+
+// While the reserve may make room, removals are not refused.
+void LogWriter::block() {
+  if (disk_.give_up_reserve()) return post_retry();
+  state_.log_blocked.store(true);
 }
 
 // If the stage has not had to wait, the sync has ended at an unknown time while the applier worked.

@@ -71,6 +71,8 @@ class LogWriter final : public Stage {
   bool finish_soon();
   bool finish_within_patience();
   void finish();
+  void finish_despite_full_disk();
+  void block();
   void note_wait(Monotonic since);
   void account(const UnderWay& written);
   void compact(raft::Index index);
@@ -94,7 +96,7 @@ class LogWriter final : public Stage {
   std::optional<UnderWay> under_way_;
   // How long a write and its sync usually block this stage: a moving average.
   std::atomic<int64_t> usual_sync_ns_{0};
-  std::atomic<bool> disk_keeps_waiting_{false};  // the current sync takes longer than kSyncPatience
+  std::atomic<bool> disk_keeps_waiting_{false};  // the current sync outlasts kSyncPatience
 };
 
 }  // namespace kvorum::replica

@@ -5,19 +5,22 @@
 #include <atomic>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/disk.h"
 #include "base/duration_histogram.h"
 #include "base/feature_level.h"
+#include "base/published.h"
 #include "base/working_thread.h"
 #include "replica/loading.h"
-#include "replica/published_space.h"
 #include "replica/published_time.h"
 #include "replica/published_users.h"
 #include "state/cache/key_uses.h"
 #include "state/key_interest.h"
+#include "state/space_budget.h"
 
 namespace kvorum::replica {
 
@@ -46,6 +49,59 @@ struct ScrubState {
   std::atomic<uint64_t> intact_unix_s{0};  // when the store was last found intact; 0: not yet
 };
 
+// What a member's disk could still take, in the unit of the budget.
+struct OwnRoom {
+  uint64_t room = 0;
+  uint64_t spare = 0;
+  // SpaceBudget::used just before the disk was measured; nothing if that was not known yet.
+  std::optional<uint64_t> used = {};
+  uint64_t lacking = 0;  // the bytes that must be freed before the disk takes writes again
+};
+
+// The cluster's space budget as this node has applied it, and the room on its own disk. The numbers
+// may be from slightly different moments, so no result of an entry depends on them.
+class SpaceState {
+ public:
+  // For the applier.
+  void publish(const std::optional<command::SpaceBudget>& budget) {
+    limit_.store(budget ? budget->limit : kUnknown, std::memory_order_relaxed);
+    spare_.store(budget ? budget->spare : 0, std::memory_order_relaxed);
+    used_.store(budget ? budget->used : 0, std::memory_order_relaxed);
+  }
+  // Nothing before the first entry of this incarnation is applied.
+  std::optional<uint64_t> used() const { return known(used_); }
+  // Nothing until then, or if the cluster has no budget.
+  std::optional<command::SpaceBudget> budget() const {
+    const std::optional<uint64_t> limit = known(limit_);
+    if (!limit) return std::nullopt;
+    return command::SpaceBudget{used().value_or(0), *limit, spare_.load(std::memory_order_relaxed)};
+  }
+  bool is_used_up() const {
+    const std::optional<command::SpaceBudget> now = budget();
+    return now && now->room() == 0;
+  }
+
+  // For DiskWatch.
+  void measured(const OwnRoom& own) { own_.store(std::make_shared<OwnRoom>(own)); }
+  std::optional<OwnRoom> own() const {
+    const std::shared_ptr<const OwnRoom> own = own_.load();
+    return own ? std::optional(*own) : std::nullopt;
+  }
+
+ private:
+  static constexpr uint64_t kUnknown = UINT64_MAX;
+
+  static std::optional<uint64_t> known(const std::atomic<uint64_t>& published) {
+    const uint64_t number = published.load(std::memory_order_relaxed);
+    return number != kUnknown ? std::optional(number) : std::nullopt;
+  }
+
+  std::atomic<uint64_t> used_{kUnknown};
+  std::atomic<uint64_t> limit_{kUnknown};
+  std::atomic<uint64_t> spare_{0};
+  Published<OwnRoom> own_;
+};
+
 struct NodeState {
   // Written by the applier, after its transaction has committed: a view opened later contains this
   // index.
@@ -66,7 +122,7 @@ struct NodeState {
   // Grows whenever the users, the shared options or the reporters may have changed.
   std::atomic<uint64_t> shared_version{0};
   PublishedUsers users;
-  PublishedSpace space;
+  SpaceState space;
   WorkingThread executing;  // while entries are executed
 
   std::atomic<uint64_t> store_steps{0};   // see storage::EngineWatch
@@ -165,24 +221,31 @@ struct NodeState {
   // Written by the raft stage: see raft::Core::needed_from(); 0: no member needs the log's files.
   std::atomic<uint64_t> catch_up_index{0};
 
-  // Written by DiskWatch: the disk has less room than DiskMargin asks for.
+  // Written by DiskWatch: less than its margin is free. Backups may take more than the data.
   std::atomic<bool> disk_low{false};
+  std::atomic<bool> backups_fill_disk{false};
+  // Shared, because the thread of the audit log may outlive the node.
+  const std::shared_ptr<SpareRoom> spare_room = std::make_shared<SpareRoom>();
   bool refuses_writes() const { return disk_low.load() || log_blocked.load() || read_only.load(); }
   // Also if only the disks of the others are full.
   bool lacks_space() const { return refuses_writes() || space.is_used_up(); }
   // Written by the raft stage: no leader with room goes on accepting data without this node.
   std::atomic<bool> additions_stop{false};
-  // Written by DiskMargin: the pages that a burst of small commands changes could fill the disk.
+  // Written by the raft stage of a leader: the least that another voter lacks; 0: all have room.
+  std::atomic<uint64_t> disk_lacking_elsewhere{0};
+  // Written by DiskWatch: the pages that a burst of small commands changes could fill the disk.
   std::atomic<bool> disk_tight{false};
-  // Written by DiskMargin: what is free beyond storage.min_free_bytes.
+  // Written by DiskWatch: what is free beyond storage.min_free_bytes.
   std::atomic<uint64_t> disk_room_bytes{std::numeric_limits<uint64_t>::max()};
-  // Written by DiskMargin: the disk was low, and has gained so little that it may soon be again.
+  // Written by DiskWatch: the disk was low, and has gained so little that it may soon be again.
   std::atomic<bool> disk_marginal{false};
   bool short_of_disk() const { return disk_tight.load() || disk_low.load(); }
 
   // Written by the control loop: the size of the store and the log (0: not measured), and the room.
   std::atomic<uint64_t> disk_used_bytes{0};
   std::atomic<uint64_t> disk_free_bytes{0};
+  // Written by DiskWatch: the free bytes that are kept for logging removals; less on a small disk.
+  std::atomic<uint64_t> disk_floor_bytes{24 << 20};
   // Whether a checkpoint that is held open since the files had this size must be let go.
   bool outgrows_disk(uint64_t used_bytes_before) const {
     const uint64_t used = disk_used_bytes.load();

@@ -82,8 +82,6 @@ void PeriodicCheckpoints::look(const Config::Storage& options, storage::Store& s
   asked_at_ = clock_.monotonic();
   asked_bytes_ = logged;
   saved_apply_ns_ = state_.apply_times.sum_ns();
-  // The log can't grow any more, and only a checkpoint can shorten it.
-  if (state_.log_blocked.load()) disk_.give_up_reserve();
   snapshotter.post_checkpoint([this](const Status& taken) { ended(taken); });
 }
 

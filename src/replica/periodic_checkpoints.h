@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "config/config.h"
-#include "replica/disk_watch.h"
 #include "replica/node_state.h"
 #include "storage/store/store.h"
 
@@ -21,8 +20,8 @@ class Snapshotter;
 
 class PeriodicCheckpoints {
  public:
-  PeriodicCheckpoints(const Clock& clock, NodeState& state, DiskWatch& disk)
-      : clock_(clock), state_(state), disk_(disk), asked_at_(clock.monotonic()) {}
+  PeriodicCheckpoints(const Clock& clock, NodeState& state)
+      : clock_(clock), state_(state), asked_at_(clock.monotonic()) {}
 
   // Called regularly.
   void look(const Config::Storage& options, storage::Store& store, Snapshotter& snapshotter);
@@ -40,7 +39,6 @@ class PeriodicCheckpoints {
 
   const Clock& clock_;
   NodeState& state_;
-  DiskWatch& disk_;
   Monotonic asked_at_;
   uint64_t asked_bytes_ = 0;
   uint64_t seen_bytes_ = 0;  // at the last look

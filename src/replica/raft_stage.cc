@@ -50,7 +50,7 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
       lack_of_room_(core_, ticks_, state, disk_handover_, divergence_, peers),
       links_(core_, state, peers),
       incarnations_(core_, incarnation, peers),
-      writes_(core_, incarnation.number, options_, ticks_, large_, time_, clients, peers),
+      writes_(core_, incarnation.number, options_, state, ticks_, large_, time_, clients, peers),
       grace_(core_, options_, ticks_, state, time_, writes_.order()),
       space_(core_, ticks_, state, peers),
       users_(core_, ticks_, state, peers),

@@ -55,7 +55,7 @@ SlowNote slow_command(const command::CommandSpec& spec, command::Args args, Unix
   if ((spec.flags & command::kFlagNoSlowlog) != 0) return note;
   note.args = shortened(redacted(spec, args));
   note.address = address;
-  note.client_name = client_name;
+  note.client_name = shortened_name(client_name);
   return note;
 }
 

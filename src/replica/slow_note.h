@@ -34,6 +34,10 @@ struct SlowNote {
 // The arguments as SLOWLOG keeps them, so that a huge command takes little memory: at most 32, of
 // at most 128 bytes, and a note of what was left out.
 std::vector<std::string> shortened(command::Args args);
+inline std::string_view shortened_name(std::string_view client_name) {
+  constexpr size_t kBytesMax = 1024;
+  return client_name.substr(0, kBytesMax);
+}
 
 // The arguments as the client sent them, with "(redacted)" instead of passwords, as in Redis.
 std::vector<std::string_view> redacted(const command::CommandSpec& spec, command::Args args);

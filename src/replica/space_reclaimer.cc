@@ -58,7 +58,7 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats, Monotonic 
     return paused >= (low ? kPauseWhileLow : kPauseAfterLow);
   }
   // A voter without room may be waiting until the leader's files would fit on its disk.
-  const bool is_awaited = state_.leader.load() && state_.space.lacking_elsewhere() > 0 &&
+  const bool is_awaited = state_.leader.load() && state_.disk_lacking_elsewhere.load() > 0 &&
                           stats.file_bytes_reusable >= kWorthwhileBytes;
   if (is_sparse(stats) || is_awaited) return paused >= kPauseWhileSparse;
   const auto has_rested = [&](Monotonic since, Monotonic quiet) {
@@ -76,7 +76,7 @@ bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats, Monotonic 
 void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
   const Monotonic now = clock_.monotonic();
   const uint64_t history = state_.history_bytes.load();
-  const uint64_t lacking = state_.space.lacking_elsewhere();
+  const uint64_t lacking = state_.disk_lacking_elsewhere.load();
   const bool in_the_way =
       state_.disk_low.load() || state_.space.is_used_up() || (lacking > 0 && lacking < history);
   if (!in_the_way || !state_.leader.load()) {
@@ -89,6 +89,10 @@ void SpaceReclaimer::limit_history(const storage::StoreStats& stats) {
   }
   if (now - history_judged_at_ < kPatienceWithHistory) return;
   history_judged_at_ = now;
+  if (state_.key_count.load() == 0 && state_.checkpoint_refused.load() && history > 0) {
+    log_warning("all keys are removed, but the disk has no room for their events: dropping those");
+    return state_.history_bytes_allowed.store(0);
+  }
   const uint64_t used = stats.file_bytes - std::min(stats.file_bytes, stats.file_bytes_reusable);
   if (history < kWorthwhileBytes || history < used / 3 * 2) return;
   log_warning("the event history takes {} MiB of a full disk: dropping its older half",

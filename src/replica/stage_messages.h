@@ -74,8 +74,8 @@ struct BatchOutcome {
 // to. Notices alone need no revisions: `through` is 0.
 struct LiveEvents {
   explicit LiveEvents(const command::KeyInterest* interest = nullptr,
-                      command::WantedNotices notices = {})
-      : events(interest, notices) {}
+                      command::WantedNotices notices = {}, size_t bytes_max = SIZE_MAX)
+      : events(interest, notices, bytes_max) {}
 
   uint64_t after = 0;
   uint64_t through = 0;
@@ -106,8 +106,8 @@ class ClientGateway {
   virtual void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) = 0;
   // Some changes will not arrive as events, for example because a snapshot contained them.
   virtual void events_skipped() = 0;
-  // A script has called PUBLISH. Called before applied_moved() reports its entry.
-  virtual void published(std::string channel, std::string message, bool shard) = 0;
+  // Scripts have called PUBLISH. Called before applied_moved() reports their entry.
+  virtual void published(std::vector<command::ScriptMessage> messages) = 0;
   // applied_index has moved, so loops check whether granted reads can now run.
   virtual void applied_moved(raft::Index index) = 0;
   // Something took too long.

@@ -7,6 +7,7 @@
 #include "script/digest.h"
 #include "script/program.h"
 #include "state/collection/stored.h"
+#include "state/meter.h"
 
 namespace kvorum::script {
 namespace {
@@ -99,7 +100,11 @@ Status Catalog::keep_script(std::string_view digest, std::string_view source) {
   return ok();
 }
 
+// On full disks a script runs without being cached, so that one that only removes is not refused.
 void Catalog::cache_script(std::string_view digest, std::string_view source) {
+  constexpr uint64_t kRowsBytesMax = 1024;
+  const command::Meter* const meter = keys_.script().meter;
+  if (meter != nullptr && meter->room_left() < source.size() + kRowsBytesMax) return;
   Usage now = usage();
   now.cached_bytes += source.size() + kItemBytes;
   while (now.cached_bytes > kEvalBytesMax && now.oldest < now.next) drop_oldest(now);

@@ -8,12 +8,12 @@
 #include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "command/acl/permissions.h"
+#include "command/early_meter.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "command/handled_value.h"
 #include "command/qualified_command.h"
 #include "command/shared/cache_commands.h"
-#include "command/space_guard.h"
 #include "resp/quoting.h"
 #include "script/callable.h"
 #include "script/command_cost.h"
@@ -32,8 +32,11 @@ using resp::ReplyWriter;
 constexpr uint64_t kStepsPerSelector = 30;
 // Beyond these, the trace only counts how often each command was called.
 constexpr size_t kSingleCallsMax = 64;
+constexpr size_t kTracedBytesMax = 8 << 20;
 constexpr size_t kLogLinesMax = 100;
 constexpr size_t kLogLineBytesMax = 1024;
+// A reply of this size always has room.
+constexpr uint64_t kAlwaysFits = 1024;
 
 class CommandHost final : public Host {
  public:
@@ -46,6 +49,13 @@ class CommandHost final : public Host {
         weight_before_(keys.weight()) {
     uint64_t seed = keys.next_random() + keys.now();
     random = splitmix64(seed);
+    if (!keys.feature_level().has_bounded_scripts()) keys.script().published_bytes = 0;
+  }
+
+  // What the script's commands remove and return gets room in this reply.
+  void make_room_in(ReplyWriter& result) {
+    result_ = &result;
+    returned_before_ = keys_.returned_bytes();
   }
 
   Answer call(Args given, uint64_t steps_left) override {
@@ -61,7 +71,7 @@ class CommandHost final : public Host {
     if (is_write(*spec) && !keys_.in_write()) {
       if (trace_ != nullptr) {
         trace_->wants_to_write = true;
-        trace_->wants_room = (spec->flags & command::kFlagDenyOom) != 0;
+        trace_->denies_oom = has_flag(*spec, command::kFlagDenyOom);
       }
       return {.stop = true};
     }
@@ -75,6 +85,8 @@ class CommandHost final : public Host {
         reply.incomplete() && reply_bytes_max < keys_.work_limits().script_bytes_max;
     if (keys_.out_of_steps() || unaffordable) return {.steps = steps_left + 1};
     note(*spec, args);
+    if (result_ != nullptr)
+      result_->reserve(keys_.returned_bytes() - returned_before_ + kAlwaysFits);
     return {reply_, steps + work, must_stop(reply)};
   }
 
@@ -185,8 +197,8 @@ class CommandHost final : public Host {
     if (keys_.weight() == weight_before_ && command::adds_to_full_cache(keys_, spec, args)) {
       return reply.error(command::kCacheIsFull);
     }
-    const bool stores = has_flag(spec, command::kFlagWrite) && keys_.script().space != nullptr;
-    if (stores) keys_.script().space->begin_command(spec, true);
+    command::EarlyMeter* const meter = keys_.script().early_meter;
+    if (meter != nullptr && has_flag(spec, command::kFlagWrite)) meter->begin_command(spec, true);
     std::get<command::Write>(spec.handler).run(keys_, args, reply);
   }
 
@@ -196,7 +208,7 @@ class CommandHost final : public Host {
     keys_.allow(steps_left);
     if (!within_limits(spec, args, reply)) return 0;
     if ((spec.flags & command::kFlagPublishes) != 0) {
-      published_bytes_ += command::kChangeOverhead + args[1].size() + args[2].size();
+      keys_.script().published_bytes += command::kChangeOverhead + args[1].size() + args[2].size();
     }
     const CommandCost cost(keys_, spec, args, steps_left);
     run(spec, args, reply);
@@ -218,19 +230,31 @@ class CommandHost final : public Host {
     return steps_left - keys_.steps_left() + written / kWrittenBytesPerStep;
   }
 
+  // Whether the trace gets these arguments.
+  bool traces_arguments(const CommandSpec& spec, Args args) {
+    if (!trace_->with_arguments) return false;
+    trace_->argument_bytes += sizeof(ScriptTrace::Call);
+    for (std::string_view arg : args) trace_->argument_bytes += sizeof(std::string) + arg.size();
+    if (trace_->argument_bytes <= kTracedBytesMax) return true;
+    ++trace_->calls_without_arguments;
+    trace_->lacks_reads |= has_flag(spec, command::kFlagReadOnly);
+    return false;
+  }
+
   void note(const CommandSpec& spec, Args args) {
     if (trace_ == nullptr) return;
     const bool failed = reply_.starts_with('-');
+    const bool with_arguments = traces_arguments(spec, args);
     std::vector<ScriptTrace::Call>& calls = trace_->calls;
-    if (!trace_->with_arguments && calls.size() > kSingleCallsMax) {
-      for (ScriptTrace::Call& earlier : std::span(calls).subspan(kSingleCallsMax)) {
-        if (earlier.spec != &spec || earlier.failed != failed) continue;
-        ++earlier.times;
-        return;
-      }
+    for (size_t i = calls.size(); !with_arguments && i > kSingleCallsMax; --i) {
+      ScriptTrace::Call& earlier = calls[i - 1];
+      if (!earlier.args.empty()) break;
+      if (earlier.spec != &spec || earlier.failed != failed) continue;
+      ++earlier.times;
+      return;
     }
     calls.push_back({&spec, failed, keys_.database(), keys_.changes(), {}});
-    if (!trace_->with_arguments) return;
+    if (!with_arguments) return;
     calls.back().args.assign(args.begin(), args.end());
     if (declared_keys_.empty() || !has_flag(spec, command::kFlagReadOnly)) return;
     std::set<std::string_view> others(declared_keys_.begin(), declared_keys_.end());
@@ -245,7 +269,8 @@ class CommandHost final : public Host {
       stop_error_ = "TRYAGAIN the store has failed";  // the entry is executed again
     } else if (!keys_.view().consistent()) {
       stop_error_ = command::kViewLost;  // the script runs again, so it must not catch this
-    } else if (reply.incomplete() || published_bytes_ > keys_.work_limits().script_bytes_max) {
+    } else if (reply.incomplete() ||
+               keys_.script().published_bytes > keys_.work_limits().script_bytes_max) {
       stop_error_ = too_much_memory(keys_);
     } else if (std::string_view(reply_).substr(1).starts_with(command::kNotReturned)) {
       stop_error_ = command::kNotReturned;
@@ -264,7 +289,8 @@ class CommandHost final : public Host {
   Args declared_keys_;  // until the trace has them
   const bool read_only_;
   const uint64_t weight_before_;
-  uint64_t published_bytes_ = 0;  // messages stay in memory until the commit
+  ReplyWriter* result_ = nullptr;
+  uint64_t returned_before_ = 0;
   bool has_time_ = false;
   std::string reply_;
   std::string stop_error_;
@@ -276,9 +302,8 @@ class CommandHost final : public Host {
 // The reply may be all that is left of what a script has removed. So it arrives, or the script is
 // rolled back. `counted`: what its commands have already been allowed to return.
 void make_room_for_reply(Keyspace& keys, uint64_t bytes, uint64_t counted) {
-  constexpr uint64_t kAlwaysFits = 1024;
   std::string unused;
-  ReplyWriter refusal(unused, resp::Protocol::kResp2);
+  ReplyWriter refusal(unused, resp::Protocol::kResp2, 0);
   if (bytes > counted + kAlwaysFits && !command::may_return(keys, bytes - counted, refusal)) {
     keys.script().stop_error = command::kNotReturned;
   }
@@ -313,17 +338,26 @@ uint64_t share_of(uint64_t amount, uint64_t part, uint64_t whole) {
   return static_cast<uint64_t>(std::min(share * static_cast<double>(amount), 0x1p62));
 }
 
+// One reply is limited by the script's memory alone. Many long ones in one entry share a limit.
+size_t room_for_reply(Keyspace& keys, ReplyWriter& reply) {
+  if (reply.buffer_bytes_max() == 0) return 0;
+  const size_t used = reply.buffer().size();
+  const size_t limit = keys.script().reply_bytes_max;
+  return used <= limit / 2 ? ReplyWriter::kUnbounded : std::max<size_t>(limit, used + kAlwaysFits);
+}
+
 void invoke_as_write(Keyspace& keys, const Interpreter::Call& call, CommandHost& host,
                      ReplyWriter& reply) {
   keys.make_atomic();
   const uint64_t returned_before = keys.returned_bytes();
-  const bool wanted = reply.buffer_bytes_max() > 0;
-  ReplyWriter whole(reply.buffer(), reply.protocol(), wanted ? ReplyWriter::kUnbounded : 0);
+  ReplyWriter whole(reply.buffer(), reply.protocol(), room_for_reply(keys, reply));
+  host.make_room_in(whole);
   const uint64_t max_steps = keys.work_limits().script_steps_max;
   const uint64_t limit = call.program.tariff->meter_steps(max_steps);
   const auto outcome = run_call(keys, call, limit, host, whole);
   keys.script().steps +=
       limit == max_steps ? outcome.steps : share_of(max_steps, outcome.steps, limit);
+  if (whole.incomplete()) reply.leave_out();
   if (outcome.stop == Stop::kNone) {
     make_room_for_reply(keys, outcome.reply_bytes, keys.returned_bytes() - returned_before);
   } else {

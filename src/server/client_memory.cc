@@ -29,6 +29,14 @@ size_t weight(const Holder& holder) {
 
 }  // namespace
 
+void refuse_if_too_long(resp::ReplyWriter& reply, size_t begin) {
+  if (!reply.incomplete()) return;
+  std::string& out = reply.buffer();
+  out.resize(std::min(begin, out.size()));
+  reply.error(kReplyTooLong);
+  if (out.capacity() / 4 > out.size()) out.shrink_to_fit();
+}
+
 std::vector<Holder> choose_holders(std::vector<Holder> holders, size_t bytes_max) {
   size_t held =
       std::accumulate(holders.begin(), holders.end(), size_t{0},

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "config/config.h"
+#include "resp/reply_writer.h"
 
 namespace kvorum::server {
 
@@ -39,6 +40,9 @@ inline size_t reply_bytes_max(const Config& config) {
 }
 inline constexpr std::string_view kReplyTooLong =
     "ERR the reply would take more than half of server.max_pending_bytes: read less at once";
+// If the reply, which begins at `begin` in the writer's buffer, is incomplete, puts kReplyTooLong
+// in its place.
+void refuse_if_too_long(resp::ReplyWriter& reply, size_t begin);
 inline constexpr std::string_view kRequestDropped =
     "ERR the request does not fit into server.max_pending_bytes, which all clients share, so "
     "nothing was done: send less at once, or raise the limit";

@@ -20,12 +20,15 @@ inline command::ArgumentLimits argument_limits(const Config& config, FeatureLeve
 
 inline command::WorkLimits work_limits_of(const Config& config, FeatureLevel level) {
   const WriteLimits limits = write_limits_of(config, level);
+  const uint64_t returned_bytes =
+      std::max<uint64_t>(pending_bytes_max_of(config), 64 << 20) / 2 * 3;
   return {
       .bulk_rows_max = limits.bulk_rows,
       .script_steps_max = limits.script_steps,
       .script_bytes_max = limits.script_bytes,
       .key_bytes_max = config.storage.max_key_bytes,
-      .databases = level.has_many_databases() ? config.server.databases : command::kLowDatabases};
+      .databases = level.has_many_databases() ? config.server.databases : command::kLowDatabases,
+      .returned_bytes_max = level.has_bounded_pops() ? returned_bytes : 0};
 }
 
 // These and the size of a reply, kept for a thread that needs them for each command.

@@ -236,6 +236,9 @@ struct HistoryEvent {
   std::string_view delta = {};
   std::string_view snapshot = {};
   std::string_view previous = {};  // see previous.h
+  // Only for events of a full batch: it lacks its value, and the repeated events behind it may be
+  // missing. That is enough to know that the key has changed, but not for a watch.
+  bool abridged = false;
   bool is_notice() const { return kind->number == 0; }
 };
 
@@ -247,16 +250,23 @@ struct WantedNotices {
   bool hash_fields = false;
 };
 
+// The most that a node lets a batch take before it is full.
+inline constexpr size_t kEventBatchBytesMax = 64 << 20;
+
 // Events in the order of their ids. One thread creates them and another reads them, so their keys
-// and values share one buffer instead of being allocated one by one.
+// and values share one buffer instead of being allocated one by one. Consecutive events of a key
+// share its name. A batch that has reached `bytes_max` is full, and abridges further events. Once
+// these take half as much again, it overflows.
 class EventBatch {
  public:
   // Only collects events of the keys in `interest`, which must outlive the batch. nullptr collects
   // the events of all keys.
-  explicit EventBatch(const KeyInterest* interest = nullptr, WantedNotices notices = {})
-      : interest_(interest), notices_(notices) {}
+  explicit EventBatch(const KeyInterest* interest = nullptr, WantedNotices notices = {},
+                      size_t bytes_max = SIZE_MAX)
+      : interest_(interest), notices_(notices), bytes_max_(bytes_max) {}
 
-  // The events of other keys are collected too, in case somebody begins to listen meanwhile.
+  // The events of other keys are collected too, in case somebody begins to listen meanwhile. They
+  // may take half of the room.
   void keep_all() { keeps_all_ = true; }
   // Removes those of them that nobody listens to now.
   void drop_unwanted();
@@ -275,7 +285,9 @@ class EventBatch {
   void overflow() { overflowed_ = true; }
   size_t size() const { return events_.size(); }
   bool empty() const { return events_.empty(); }
-  size_t bytes() const { return bytes_.size() + events_.size() * sizeof(Piece); }
+  size_t bytes() const {
+    return bytes_.size() + events_.size() * sizeof(Piece) + without_value_bytes_;
+  }
   // Whether an event or a value was dropped that a newer listener in `interest` may want.
   bool may_lack_wanted() const;
   // Valid until the batch changes.
@@ -305,21 +317,34 @@ class EventBatch {
   struct Piece {
     EventId id;
     const EventKind* kind = nullptr;
-    bool has_value = false;
-    size_t key_at = 0;    // in bytes_
-    size_t value_at = 0;  // after the key
+    size_t key_at = 0;      // in bytes_; it may be that of the previous piece
+    size_t value_size = 0;  // the value ends at `end`
     size_t end = 0;
+    uint32_t key_size = 0;
+    bool has_value = false;
+    bool abridged = false;
   };
 
+  bool is_full() const { return bytes() >= bytes_max_; }
+  bool keeps(std::string_view key) const;
+  std::string_view key_of(const Piece& piece) const {
+    return {bytes_.data() + piece.key_at, piece.key_size};
+  }
+  bool is_last_key(std::string_view key) const {
+    return !events_.empty() && key_of(events_.back()) == key;
+  }
   void append(EventId id, const EventKind& kind, std::string_view key,
-              std::optional<std::string_view> value);
+              std::optional<std::string_view> value, bool abridged = false);
 
   const KeyInterest* interest_;
   WantedNotices notices_;
+  size_t bytes_max_;
+  size_t full_at_ = 0;  // bytes() when it became full
   bool keeps_all_ = false;
   bool dropped_any_ = false;
   bool overflowed_ = false;
   std::vector<std::string> without_value_;  // keys whose long value nobody wanted
+  size_t without_value_bytes_ = 0;
   std::vector<Piece> events_;
   std::string bytes_;
 };

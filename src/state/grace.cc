@@ -1,12 +1,12 @@
 #include "state/grace.h"
 
 #include <string>
-#include <vector>
 
 #include "state/collection/due_work.h"
 #include "state/collection/hash.h"
 #include "state/collection/stored.h"
 #include "state/database.h"
+#include "state/memory/portions.h"
 
 namespace kvorum::command {
 
@@ -16,16 +16,17 @@ void extend_deadlines(Keyspace& keys, std::string_view prefix, UnixMillis until)
     return record.header.type == storage::ValueType::kHash && is_early(due_of(record.value));
   };
   if (!is_early(first_due(keys.view()))) return;
-  std::vector<std::string> early;
-  keys.keys().for_each(0, prefix, [&](std::string_view key, const storage::Record& record) {
-    if (is_early(record.header.deadline) || has_early_field(record)) {
-      early.push_back(qualify(0, key));
-    }
-    return true;
-  });
-  for (const std::string& key : early) {
+  const auto walk = [&](std::optional<std::string_view> after, const AddName& add) {
+    const std::string start = after ? std::string(*after) + '\0' : std::string(prefix);
+    keys.keys().for_each_from(0, start, [&](std::string_view key, const storage::Record& record) {
+      if (!key.starts_with(prefix)) return false;
+      return !(is_early(record.header.deadline) || has_early_field(record)) || add(key);
+    });
+  };
+  handle_in_portions(keys, kNoLimit, walk, [&](const std::string& name) {
+    const std::string key = qualify(0, name);
     const std::optional<storage::Record> record = keys.keys().stored(key);
-    if (!record) continue;
+    if (!record) return true;
     storage::KeyHeader header = record->header;
     if (is_early(header.deadline)) header.deadline = until;
     if (has_early_field(*record)) {
@@ -33,7 +34,8 @@ void extend_deadlines(Keyspace& keys, std::string_view prefix, UnixMillis until)
     } else {
       keys.keys().put_header(key, header);
     }
-  }
+    return true;
+  });
 }
 
 }  // namespace kvorum::command

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/damage.h"
-#include "state/metered_transaction.h"
+#include "state/space_budget.h"
 
 namespace kvorum::command {
 

@@ -109,7 +109,7 @@ void Keyspace::touch(std::string_view key) {
 }
 
 uint64_t Keyspace::next_random() {
-  return splitmix64(write_random_ ? *write_random_ : random_);
+  return splitmix64(random_state());
 }
 
 std::optional<Record> Keyspace::get_counted(std::string_view key) {
@@ -247,7 +247,7 @@ EventId Keyspace::tell(const EventKind& event, std::string_view key,
 
 void Keyspace::publish(ScriptMessage message) {
   weigh(message.channel.size() + message.text.size());
-  script_.messages->push_back(std::move(message));
+  if (script_.messages != nullptr) script_.messages->push_back(std::move(message));
 }
 
 void Keyspace::put_element(std::string_view row, std::string_view value) {
@@ -447,6 +447,8 @@ void Keyspace::begin(uint64_t revision, bool atomic) {
   revision_ = revision;
   changes_ = 0;
   bodies_ = 0;
+  popped_bytes_ = 0;
+  script_.published_bytes = 0;
   atomic_ = atomic;
   created_before_.clear();
 }

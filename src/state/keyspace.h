@@ -56,6 +56,9 @@ class Keyspace {
   uint64_t value_bytes_max() const { return value_bytes_max_; }
   const WorkLimits& work_limits() const { return work_limits_; }
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
+  // The memory for a PassSorter. It differs between members, so no result may depend on it.
+  uint64_t sort_bytes() const { return sort_bytes_; }
+  void set_sort_bytes(uint64_t bytes) { sort_bytes_ = bytes; }
   ScriptContext& script() { return script_; }
   // Null without an audit log.
   AuditRecorder* audit() const { return audit_; }
@@ -78,6 +81,8 @@ class Keyspace {
   FeatureLevel feature_level() const { return view_.applied_state().configuration->level; }
   SizeLimits size_limits() const { return command::size_limits(feature_level(), value_bytes_max_); }
   uint64_t next_random();
+  // What next_random() continues from. Restore an earlier value to draw the same numbers again.
+  uint64_t& random_state() { return write_random_ ? *write_random_ : random_; }
   // The newest change that a read sees. In the log, the newest one before the current part.
   EventId newest_change() { return newest_change_.value_or(view_.applied_state().history.last); }
   // For the applier: the last change before the current revision.
@@ -230,6 +235,9 @@ class Keyspace {
   // may_return().
   uint64_t returned_bytes() const { return returned_bytes_; }
   void count_returned(uint64_t bytes) { returned_bytes_ += bytes; }
+  // The part of that since begin() which goes straight to a client.
+  uint64_t popped_bytes() const { return popped_bytes_; }
+  void count_popped(uint64_t bytes) { popped_bytes_ += bytes; }
   // True if the transaction cannot be committed.
   bool may_write() const { return transaction_ != nullptr; }
   bool failed() const { return transaction_->failed(); }
@@ -319,6 +327,7 @@ class Keyspace {
   std::optional<uint64_t> write_random_;
   const uint64_t value_bytes_max_;
   WorkLimits work_limits_;
+  uint64_t sort_bytes_ = kSortBytesMin;
   ScriptContext script_;
   AuditRecorder* audit_ = nullptr;
   CacheKeeper* keeper_ = nullptr;
@@ -333,6 +342,7 @@ class Keyspace {
   uint32_t bodies_ = 0;  // created by this revision
   uint64_t weight_ = 0;
   uint64_t returned_bytes_ = 0;
+  uint64_t popped_bytes_ = 0;
   bool atomic_ = false;
   bool tells_misses_ = true;
   uint64_t hits_ = 0;

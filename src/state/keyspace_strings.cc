@@ -119,6 +119,7 @@ void Keyspace::put_in_parts(std::string_view key, const Old& old, uint64_t size,
   }
   const StringHead head{.body = new_body(), .size = size, .chunk_bits = kWholeChunkBits};
   for (uint64_t at = 0; at < size; at += kPartBytes) {
+    if (failed()) return;
     bytes.assign(std::min(kPartBytes, size - at), '\0');
     fill(at, bytes);
     put_chunks(*this, head, bytes, at);
@@ -138,7 +139,7 @@ std::string Keyspace::copy_chunks(std::string_view stored) {
     if (!row.starts_with(from)) return false;
     chunk_.assign(chunk);
     put_element(to + std::string(row.substr(from.size())), chunk_);
-    return true;
+    return !failed();
   });
   head.encode(head_);
   return head_;

@@ -2,6 +2,7 @@
 // arguments and the reply.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -11,7 +12,8 @@
 namespace kvorum::command {
 
 struct CommandSpec;
-class SpaceGuard;
+class EarlyMeter;
+class Meter;
 namespace acl {
 struct User;
 }
@@ -39,20 +41,28 @@ struct ScriptTrace {
   std::vector<LogLine> log;
   std::vector<acl::Denial> denials;
   uint64_t steps = 0;
+  // The arguments have a limit. Beyond it, calls are only counted.
+  uint64_t argument_bytes = 0;
+  uint64_t calls_without_arguments = 0;
+  bool lacks_reads = false;  // one of those calls was a read
 
   // Only for a script that was tried on a view.
   bool wants_to_write = false;  // it ended there, without a reply
-  bool wants_room = false;      // and that write adds data (kFlagDenyOom)
+  bool denies_oom = false;      // that write has kFlagDenyOom
   bool not_stored = false;      // it came with its source, and the replicated state lacks it
   bool not_found = false;       // the same, but it came without
 
-  void begin(bool arguments) {
+  // `follows`: the previous trace is kept with this one, so their arguments share the limit.
+  void begin(bool arguments, bool follows = false) {
     with_arguments = arguments;
+    if (!follows) argument_bytes = 0;
+    calls_without_arguments = 0;
+    lacks_reads = false;
     calls.clear();
     log.clear();
     denials.clear();
     steps = 0;
-    wants_to_write = wants_room = not_stored = not_found = false;
+    wants_to_write = denies_oom = not_stored = not_found = false;
   }
 };
 
@@ -78,8 +88,13 @@ struct ScriptContext {
   RowReads reads;
 
   // The rest is for scripts that are executed from the log.
-  std::vector<ScriptMessage>* messages = nullptr;
-  SpaceGuard* space = nullptr;
+  std::vector<ScriptMessage>* messages = nullptr;  // null if nobody wants them
+  uint64_t published_bytes = 0;  // by the current item; messages stay in memory until the commit
+  // How much the replies of the entry may take on this node. The state does not depend on it.
+  size_t reply_bytes_max = SIZE_MAX;
+  const Meter* meter = nullptr;
+  EarlyMeter* early_meter = nullptr;  // null from feature level 12
+  bool is_running = false;
   uint64_t steps = 0;  // of all that have run in this part of the entry
   // Set by a script that was stopped: its item must be rolled back, and gets this reply.
   std::string stop_error;

@@ -13,12 +13,15 @@
 
 namespace kvorum::command {
 
+// What a row or an event takes besides its bytes.
+inline constexpr uint64_t kRowOverheadBytes = 32;
+
 struct SpaceBudget {
   // What writes have added since the first budget. Removals do not lower it, because the disk gets
   // their space back only later. Then members report more room, and the leader raises the limit.
   uint64_t used = 0;
   uint64_t limit = 0;  // for `used`
-  // Beyond the limit, for writes that drain or rearrange data, and for the events of removals.
+  // Beyond the limit, for writes that drain or edit data, and for the events of removals.
   uint64_t spare = 0;
   bool operator==(const SpaceBudget&) const = default;
 

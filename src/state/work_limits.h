@@ -17,6 +17,7 @@ struct WorkLimits {
   uint64_t script_bytes_max = 64 << 20;
   uint64_t key_bytes_max = 64 << 10;   // of the keys that a script writes
   uint64_t databases = kLowDatabases;  // that a command or a script can name
+  uint64_t returned_bytes_max = 0;     // see may_return(); 0: no limit
 
   bool operator==(const WorkLimits&) const = default;
 };
@@ -28,6 +29,9 @@ inline constexpr uint64_t kTransactionValuesMax = 4;
 
 // More than anything reaches, but small enough to be added to.
 inline constexpr uint64_t kNoLimit = uint64_t{1} << 62;
+
+// See Keyspace::sort_bytes().
+inline constexpr uint64_t kSortBytesMin = 16 << 20;
 
 // Redis would draw random elements until it has no memory left.
 inline constexpr uint64_t kDrawsMax = 100'000'000;

@@ -15,6 +15,8 @@ namespace {
 constexpr uint64_t kDiskSlack = uint64_t{8} << 20;
 // The part of it that can't go into the free blocks of a table.
 constexpr uint64_t kMetadataBytes = uint64_t{1} << 20;
+// Enough for the checkpoint of tables that were emptied.
+constexpr uint64_t kEmptiedBytes = 256 << 10;
 
 // The most that changing one short row rewrites.
 constexpr uint64_t kPageBytesMax = 16 << 10;
@@ -61,6 +63,7 @@ StoreStats DiskRoom::stats(const Unwritten& unwritten) {
   stats.file_bytes = folder_bytes(options_.folder);
   stats.file_bytes_reusable = reusable_bytes_.load();
   stats.disk_bytes_free = free_store_bytes(options_.folder);
+  stats.is_emptied = is_emptied();
   const uint64_t checkpointed = removed_at_checkpoint_.load();  // first, so that it is not ahead
   stats.removed_bytes = engine_.removed_bytes().load();
   const uint64_t removed = std::min(stats.removed_bytes - checkpointed, stats.cache_bytes_dirty);
@@ -82,10 +85,26 @@ DiskRoom::Limit DiskRoom::limit() const {
 }
 
 // A few rows stay in the engine's cache, and their pages can then be judged exactly. But during the
-// replay, nobody could make room if those pages did not fit.
-Status DiskRoom::check_for(const Unwritten& unwritten) {
+// replay, nobody could make room if those pages did not fit. Without room for any checkpoint, they
+// would only hold up the one way out, which is to empty the tables.
+Status DiskRoom::check_for(const Unwritten& unwritten, bool has_keys) {
   const uint64_t bytes = unwritten.put_bytes();
-  return replays() || bytes > kDiskSlack ? check(bytes) : ok();
+  is_emptied_.store(!has_keys && bytes <= kDiskSlack && folder_bytes(options_.folder) > kDiskSlack);
+  if (bytes > kDiskSlack) return check(bytes);
+  if (is_emptied() && has_free(bytes + kEmptiedBytes)) return ok();
+  if (options_.is_replayed == nullptr) return ok();  // not a node, so nobody will remove anything
+  const uint64_t gaps = std::min(reusable_bytes_.load() / 2, kDiskSlack - kMetadataBytes);
+  return !replays() && has_free(kDiskSlack - gaps) ? ok() : check(bytes);
+}
+
+Status DiskRoom::check_for_checkpoint() {
+  Status fits = check(0);
+  return !fits && is_emptied() && has_free(kEmptiedBytes) ? ok() : fits;
+}
+
+bool DiskRoom::has_free(uint64_t bytes) const {
+  const auto has = [&] { return free_store_bytes(options_.folder) >= bytes; };
+  return has() || (options_.free_reserve && options_.free_reserve() && has());
 }
 
 // Whether there is room for what the engine has not written, and for so many bytes of rows.
@@ -131,6 +150,7 @@ bool DiskRoom::checkpoint_fits(const StoreStats& stats) {
 
 uint64_t DiskRoom::note_checkpoint(uint64_t removed_bytes) {
   removed_at_checkpoint_.store(removed_bytes);
+  is_emptied_.store(false);
   measure_reusable();
   const uint64_t file_bytes = folder_bytes(options_.folder);
   checkpointed_file_bytes_.store(file_bytes);

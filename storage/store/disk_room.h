@@ -28,9 +28,12 @@ class DiskRoom {
   Limit limit() const;
 
   // Whether these changes can be written back, and what the engine has then can be written.
-  Status check_for(const Unwritten& unwritten);
+  Status check_for(const Unwritten& unwritten, bool has_keys);
+  // Whether the last of these checks found all keys removed, and no checkpoint has followed. Pages
+  // that become empty are not written, so such changes need hardly any room.
+  bool is_emptied() const { return is_emptied_.load(); }
   bool replays() const { return options_.is_replayed != nullptr && !options_.is_replayed->load(); }
-  Status check_for_checkpoint() { return check(0); }
+  Status check_for_checkpoint();
 
   // `removed_bytes`: StoreEngine::removed_bytes() before it. Returns the size of the files.
   uint64_t note_checkpoint(uint64_t removed_bytes);
@@ -40,12 +43,14 @@ class DiskRoom {
  private:
   Status check(uint64_t more_bytes);
   bool checkpoint_fits(const StoreStats& stats);
+  bool has_free(uint64_t bytes) const;
 
   StoreEngine& engine_;
   const StoreOptions& options_;
   std::atomic<uint64_t> checkpointed_file_bytes_{0};
   std::atomic<uint64_t> reusable_bytes_{0};
   std::atomic<uint64_t> removed_at_checkpoint_{0};
+  std::atomic<bool> is_emptied_{false};
 };
 
 }  // namespace kvorum::storage

@@ -18,6 +18,8 @@ namespace {
 constexpr uint64_t kCachedRowBytes = 96;
 // Rows of this size fill most of the pages that they change, so listing them would gain nothing.
 constexpr uint64_t kPageFillingBytes = 4 << 10;
+// The same for the keys of adjacent rows together.
+constexpr uint64_t kNeighboursBytesMin = 16 << 10;
 
 // Measures the pages that the engine has changed, apart from the rows that were put into them.
 class RewrittenPages {
@@ -148,17 +150,25 @@ class SparingWriter final : public BackingWriter {
 
   void write(Table table, std::span<const BackingChange> changes) override {
     uint64_t put_bytes = 0;
+    uint64_t erased_bytes = 0;
     for (const BackingChange& change : changes) {
+      if (!change.value) erased_bytes += change.key.size();
       if (change.value) put_bytes += change.key.size() + change.value->size() + kCachedRowBytes;
     }
     // A row may lie in a range of elements whose erasure was postponed, and must follow that.
-    const bool may_overtake = table != Table::kElements || !erases_elements_;
-    if (postpones_ && (put_bytes < changes.size() * kPageFillingBytes || !may_overtake)) {
-      return postpone(table, changes);
-    }
+    const bool may_overtake = table != Table::kElements || !erases_elements_ || put_bytes == 0;
+    const bool fills_pages = put_bytes + erased_bytes >= changes.size() * kPageFillingBytes;
+    if (postpones_ && !(fills_pages && may_overtake)) return postpone(table, changes);
     direct_->write(table, changes);
     pages_.excuse(put_bytes);
     postpones_ = postpones_ || pages_.are_too_many_after(changes.size());
+  }
+
+  // Their pages become empty, and a list of long keys could be as large as the data.
+  void erase_neighbours(Table table, std::span<const BackingChange> erasures) override {
+    uint64_t bytes = 0;
+    for (const BackingChange& erasure : erasures) bytes += erasure.key.size();
+    bytes < kNeighboursBytesMin ? write(table, erasures) : direct_->write(table, erasures);
   }
 
   void finish(const AppliedState& state) override {

@@ -205,16 +205,19 @@ Status WtStore::write_back_now() {
     return why;
   };
   if (is_interrupted_.load() && room_.replays()) {
-    if (Status fits = room_.check_for(set_.unwritten()); !fits) return refuse(fits);
+    if (Status fits = room_.check_for(set_.unwritten(), true); !fits) return refuse(fits);
   }
   complete_interrupted();
   std::optional<AppliedState> written;
   while (!written) {
+    const bool has_keys = set_.applied_state().key_count > 0;
     const Unwritten judged = set_.unwritten();
-    if (Status fits = room_.check_for(judged); !fits) return refuse(fits);
+    if (Status fits = room_.check_for(judged, has_keys); !fits) return refuse(fits);
     set_.suspend_pauses(false);
+    const std::unique_ptr<BackingWriter> writer =
+        room_.is_emptied() ? new_wt_writer(engine_) : new_sparing_writer(engine_, free_bytes_);
     // If a large transaction commits meanwhile, the room is judged again.
-    written = set_.write_back(*new_sparing_writer(engine_, free_bytes_),
+    written = set_.write_back(*writer,
                               judged.put_bytes() + std::max<uint64_t>(free_bytes_() / 16, 1 << 20));
   }
   written_ = std::move(*written);

@@ -383,6 +383,7 @@ struct StoreStats {
   uint64_t redo_bytes = 0;           // not a part of file_bytes
   uint64_t removed_bytes = 0;        // about what was removed since the store was opened; may wrap
   uint64_t disk_bytes_free = 0;
+  bool is_emptied = false;  // the next checkpoint frees the pages of all keys
   // What the next checkpoint may have to write. The engine may also write between checkpoints, and
   // all threads that need such a write then wait for free space. So clients' writes must stop well
   // before less than this is free.

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/damage.h"
+#include "base/overflow.h"
 
 namespace kvorum::storage {
 
@@ -10,6 +11,7 @@ std::string wt_error(int code) {
 }
 
 void wt_fatal(int code, std::string_view operation) {
+  if (code == ENOMEM) overflow::die_if_enabled();
   die("storage engine: could not {}: {}. The node ends because its disk may be failing; see the "
       "messages before this one. Started again, it replays what was acknowledged.",
       operation, wt_error(code));

@@ -81,17 +81,24 @@ class SegmentedWal final : public Wal {
     return outcome;
   }
 
-  bool begin_sync() override { return unsynced_ && newest_.file->begin_sync_data(); }
+  bool begin_sync() override {
+    return unsynced_ && !must_rewrite_ && newest_.file->begin_sync_data();
+  }
 
   bool sync_ends_within(std::chrono::milliseconds patience) override {
     return !unsynced_ || newest_.file->sync_ends_within(patience);
   }
 
-  Status sync() override {
+  // After a failure, the kernel may have dropped the bytes, and a second sync would succeed without
+  // them. So they are written again first, unchanged, because a reader may have seen them.
+  Result<AppendOutcome> sync() override {
     if (failed_) return tl::unexpected<Error>(*failed_);
-    if (!std::exchange(unsynced_, false)) return ok();
-    if (IoStatus synced = newest_.file->finish_sync_data(); !synced) return give_up(synced.error());
-    return ok();
+    if (!unsynced_) return AppendOutcome::kWritten;
+    IoStatus synced = must_rewrite_ ? newest_.file->write(last_offset_, last_bytes_) : IoStatus();
+    if (synced) synced = newest_.file->finish_sync_data();
+    if (!synced && !is_disk_full(synced.error())) return give_up(synced.error());
+    unsynced_ = must_rewrite_ = !synced;
+    return synced ? AppendOutcome::kWritten : AppendOutcome::kDiskFull;
   }
 
   Status compact(raft::Index index) override {
@@ -190,7 +197,9 @@ class SegmentedWal final : public Wal {
     }
     char* const frame = buffer_.prepare(end - at);
     frame_.seal(newest_.salt, next_frame_, frame);
-    return write_cached(at, {frame, end - at});
+    last_offset_ = at;
+    last_bytes_ = {frame, end - at};
+    return write_cached();
   }
 
   // Writes the whole blocks that the frame lies in, as the kernel's cache would. The sectors of
@@ -211,9 +220,11 @@ class SegmentedWal final : public Wal {
     frame_.seal(newest_.salt, next_frame_, std::ranges::copy(last_block_, memory).out);
     std::fill(memory + (end - from), memory + (to - from), '\0');
     const std::string_view blocks(memory, to - from);
+    last_offset_ = from;
+    last_bytes_ = blocks;
     // A segment may end within a block.
     if (to % kDiskBlockBytes != 0 || !newest_.file->begin_direct_write(from, blocks)) {
-      Result<AppendOutcome> outcome = write_cached(from, blocks);
+      Result<AppendOutcome> outcome = write_cached();
       if (!outcome || *outcome == AppendOutcome::kDiskFull) return outcome;
     }
     last_block_ = blocks.substr(end - end % kDiskBlockBytes - from, end % kDiskBlockBytes);
@@ -221,9 +232,8 @@ class SegmentedWal final : public Wal {
     return AppendOutcome::kWritten;
   }
 
-  // `bytes` contain the frame.
-  Result<AppendOutcome> write_cached(uint64_t offset, std::string_view bytes) {
-    const IoStatus written = newest_.file->write(offset, bytes);
+  Result<AppendOutcome> write_cached() {
+    const IoStatus written = newest_.file->write(last_offset_, last_bytes_);
     if (written) return AppendOutcome::kWritten;
     if (!is_disk_full(written.error())) return give_up(written.error());
     return take_back(segments_.back().end, frame_.disk_bytes());
@@ -231,13 +241,14 @@ class SegmentedWal final : public Wal {
 
   // Some file systems only notice during the write that the disk is full, and may have written part
   // of the frame. That part must be durably erased before the next frame is written, because that
-  // one gets the same sequence number.
+  // one gets the same sequence number. If there is no room for that either, sync() completes it.
   Result<AppendOutcome> take_back(uint64_t at, uint64_t bytes) {
-    if (IoStatus zeroed = write_zeros(*newest_.file, at, at + bytes); !zeroed) {
-      return give_up(zeroed.error());
-    }
-    if (IoStatus synced = newest_.file->sync_data(); !synced) return give_up(synced.error());
-    return AppendOutcome::kDiskFull;
+    IoStatus erased = write_zeros(*newest_.file, at, at + bytes);
+    if (erased) erased = newest_.file->sync_data();
+    if (erased) return AppendOutcome::kDiskFull;
+    if (!is_disk_full(erased.error())) return give_up(erased.error());
+    must_rewrite_ = true;
+    return AppendOutcome::kWritten;
   }
 
   // Starts a segment that continues the log and has room for a frame of `frame_bytes`. It repeats
@@ -354,8 +365,11 @@ class SegmentedWal final : public Wal {
   raft::EntryId last_;
   raft::HardState hard_state_;
   FrameBuilder frame_;
-  FrameBuilder first_;     // the first frame of a new segment
-  bool unsynced_ = false;  // the last frame is not synced yet
+  FrameBuilder first_;           // the first frame of a new segment
+  bool unsynced_ = false;        // the last frame is not synced yet
+  bool must_rewrite_ = false;    // and the disk may lack it
+  uint64_t last_offset_ = 0;     // of last_bytes_
+  std::string_view last_bytes_;  // in buffer_; they contain that frame
   std::optional<Error> failed_;
 };
 
@@ -364,8 +378,10 @@ class SegmentedWal final : public Wal {
 Result<AppendOutcome> Wal::append(std::span<const WalBatch> batches) {
   Result<AppendOutcome> outcome = write(batches);
   if (!outcome) return outcome;
-  if (Status synced = sync(); !synced) return tl::unexpected(synced.error());
-  return outcome;
+  const Result<AppendOutcome> synced = sync();
+  if (!synced) return tl::unexpected(synced.error());
+  if (*synced == AppendOutcome::kWritten) return outcome;
+  return fail("there is no room on the disk to sync the write-ahead log");
 }
 
 Result<std::unique_ptr<Wal>> Wal::open(FileSystem& files, WalOptions options, raft::Index after,

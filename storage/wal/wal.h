@@ -1,7 +1,7 @@
 // Wal: the write-ahead log, a node's only log. It is one stream of entries and hard state, in
 // checksummed frames in segment files. One append() is one frame, written and synced at once.
 // Owned by one thread. A failed write or sync is never retried: the caller must end the process. A
-// full disk is the exception: the log stays as it was (see AppendOutcome).
+// full disk is the exception: see AppendOutcome and sync().
 #pragma once
 
 #include <atomic>
@@ -68,15 +68,17 @@ class Wal {
   // Writes all batches as one frame and syncs once. Does nothing if they are empty. After kWritten
   // they are durable. After an error, every further call fails with the same error.
   Result<AppendOutcome> append(std::span<const WalBatch> batches);
-  // append() in parts: written batches are durable once sync() succeeds. The optional begin_sync()
-  // lets the disk work in the background, and returns whether it does. Nothing else may be called
-  // before sync().
+  // append() in parts: written batches are durable once sync() returns kWritten. The optional
+  // begin_sync() lets the disk work in the background, and returns whether it does. Nothing else
+  // may be called before sync().
   virtual Result<AppendOutcome> write(std::span<const WalBatch> batches) = 0;
   virtual bool begin_sync() = 0;
   // Called after begin_sync(): waits for the disk, but no longer than this. Returns false if sync()
   // would still have to wait.
   virtual bool sync_ends_within(std::chrono::milliseconds) { return true; }
-  virtual Status sync() = 0;
+  // A file system that copies on write may find the disk full only now. Then the batches stay
+  // unsynced, and only compact() and sync() may be called. The next sync() writes them again.
+  virtual Result<AppendOutcome> sync() = 0;
   // Removes segments that only hold entries up to `index`, oldest first. `index` must not be
   // greater than the checkpointed index. If that is all of a long log, or the disk needs the unused
   // part of the newest segment, the log goes on in a small segment.

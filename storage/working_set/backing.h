@@ -71,6 +71,10 @@ class BackingWriter {
   virtual void erase_all() = 0;
   // A few rows, in ascending order.
   virtual void write(Table table, std::span<const BackingChange> changes) = 0;
+  // The same for erasures of rows that follow each other.
+  virtual void erase_neighbours(Table table, std::span<const BackingChange> erasures) {
+    write(table, erasures);
+  }
   // The tables are now in this state.
   virtual void finish(const AppliedState& state) = 0;
 };

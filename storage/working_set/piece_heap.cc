@@ -28,7 +28,7 @@ size_t bytes_in_memory(const Piece& piece) {
 
 PieceHeap::Memory PieceHeap::allocate(size_t bytes, uint8_t flags, bool may_spill) {
   if (bytes_ > spill_beyond_ && may_spill) [[unlikely]] {
-    void* const address = spill_.allocate((bytes + 15) / 16 * 16);
+    void* const address = spill_.allocate((bytes + 15) / 16 * 16, bytes_);
     if (address != nullptr) return {address, static_cast<uint8_t>(flags | Piece::kSpilled)};
   }
   const size_t allocated = allocated_bytes(bytes);
@@ -87,7 +87,9 @@ Row* PieceHeap::make_row(uint8_t flags, std::string_view key, size_t value_bytes
 
 Row* PieceHeap::new_row(uint8_t flags, std::string_view key, std::string_view front,
                         std::string_view back) {
-  Row* const row = make_row(flags, key, front.size() + back.size(), true);
+  // A loaded row is soon dropped or replaced, and would leave an unused gap in its file.
+  const bool may_spill = (flags & Piece::kChange) != 0;
+  Row* const row = make_row(flags, key, front.size() + back.size(), may_spill);
   copy_bytes(back, copy_bytes(front, row->text() + key.size()));
   return row;
 }

@@ -11,8 +11,7 @@ namespace kvorum::storage {
 namespace {
 
 constexpr size_t kSpillFileBytes = 16 << 20;
-// Left for the log, and for writing the changes back.
-constexpr uint64_t kSpillLeavesBytes = 256 << 20;
+constexpr uint64_t kSpillLeavesBytesMax = 256 << 20;
 
 }  // namespace
 
@@ -20,9 +19,10 @@ SpillArea::~SpillArea() {
   for (const auto& [address, file] : files_) ::munmap(file.memory, file.bytes);
 }
 
-bool SpillArea::add_file(size_t bytes) {
+// It leaves the room for writing back both the rows in memory and the spilled rows.
+bool SpillArea::add_file(size_t bytes, uint64_t memory_bytes) {
   if (folder_.empty()) return false;
-  uint64_t spare_bytes = kSpillLeavesBytes;
+  uint64_t spare_bytes = std::min(memory_bytes, kSpillLeavesBytesMax) + bytes;
   for (const auto& [address, file] : files_) spare_bytes += file.bytes;
   char* const memory = map_file_memory(folder_.c_str(), bytes, spare_bytes);
   if (memory == nullptr) return false;
@@ -32,13 +32,13 @@ bool SpillArea::add_file(size_t bytes) {
   return true;
 }
 
-void* SpillArea::allocate(size_t bytes) {
+void* SpillArea::allocate(size_t bytes, uint64_t memory_bytes) {
   if (refused_bytes_ > 0) {
     refused_bytes_ -= std::min(refused_bytes_, bytes);
     return nullptr;
   }
   const bool fits = open_ != nullptr && open_->bytes - open_->filled >= bytes;
-  if (!fits && !add_file(std::max(bytes, kSpillFileBytes))) {
+  if (!fits && !add_file(std::max(bytes, kSpillFileBytes), memory_bytes)) {
     refused_bytes_ = kSpillFileBytes;
     return nullptr;
   }

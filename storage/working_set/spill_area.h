@@ -19,8 +19,9 @@ class SpillArea {
   SpillArea(const SpillArea&) = delete;
   SpillArea& operator=(const SpillArea&) = delete;
 
-  // `bytes` is a multiple of 16. Null if the disk has no room to spare.
-  void* allocate(size_t bytes);
+  // `bytes` is a multiple of 16. `memory_bytes` are the rows that have not spilled. Null if the
+  // disk has no room to spare.
+  void* allocate(size_t bytes, uint64_t memory_bytes);
   void release(const void* memory);
   bool empty() const { return files_.empty(); }
 
@@ -33,7 +34,7 @@ class SpillArea {
     size_t allocations = 0;
   };
 
-  bool add_file(size_t bytes);
+  bool add_file(size_t bytes, uint64_t memory_bytes);
 
   const std::string folder_;
   std::map<const char*, File> files_;  // by address

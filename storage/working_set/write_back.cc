@@ -32,7 +32,7 @@ void erase_stored(Table table, const Row& range, BackingReader& stored, BackingW
     if (keys.empty()) return;
     step.clear();
     for (const std::string& key : keys) step.push_back({key, std::nullopt});
-    backing.write(table, step);
+    backing.erase_neighbours(table, step);
   }
 }
 

@@ -47,6 +47,8 @@ kvorum_process_test(cluster.salvage SCRIPT salvage_test.py SECONDS 8 LABELS clus
   IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)
+kvorum_process_test(cluster.own_disk SCRIPT own_disk_test.py SECONDS 15 LABELS cluster long)
+kvorum_process_test(cluster.btrfs SCRIPT btrfs_test.py SECONDS 40 LABELS cluster release)
 kvorum_process_test(cluster.eviction_policies SCRIPT eviction/policies_test.py SECONDS 12 LOAD 2
   LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.eviction_members SCRIPT eviction/members_test.py SECONDS 15
@@ -159,6 +161,8 @@ kvorum_process_test(cluster.largest_values SCRIPT largest/largest_values_test.py
 kvorum_process_test(cluster.largest_values_all SCRIPT largest/largest_values_test.py SECONDS 500
   TIMEOUT 2400 LOAD 3 LABELS cluster release ENVIRONMENT KVORUM_ALL_CASES=1)
 kvorum_process_test(cluster.largest_requests SCRIPT largest/largest_requests_test.py SECONDS 40
+  LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.working_memory SCRIPT largest/working_memory_test.py SECONDS 15
   LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.loading_subscribers SCRIPT loading_subscribers_test.py SECONDS 25 LOAD 2

@@ -260,7 +260,10 @@ class Damage(unittest.TestCase):
             first = subprocess.run(command, capture_output=True, text=True, timeout=60)
             self.assertIn(f"node {damaged.id} has given up the takeover", first.stderr)
             wait_logged(damaged, "chooses another member")
-            subprocess.run(command, check=True, capture_output=True, timeout=60)
+            # It logs this before it listens again.
+            harness.wait_until(damaged.ready, "it answers")
+            second = subprocess.run(command, capture_output=True, text=True, timeout=60)
+            self.assertEqual(second.returncode, 0, second.stderr)
             for node in replicas:
                 wait_serves(node)
 

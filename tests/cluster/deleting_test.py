@@ -83,7 +83,7 @@ def store_bytes(node):
 
 
 def wait_writable(node, *command):
-    command = command or ("SET", "again", 1)
+    command = command or ("APPEND", "again", 1)
     harness.wait_until(lambda: accepted(node, command), "a write", SECONDS, 0.05)
 
 
@@ -199,14 +199,14 @@ class Admission(unittest.TestCase):
         with Cluster(1, proxied=False) as cluster, cluster.nodes[0].client() as client:
             node = cluster.nodes[0]
             client.pipeline([*TO_REMOVE, ("SET", "lock", "mine")])
-            client.pipeline([("MULTI",), ("DEL", "e"), ("SET", "k", 1)])
+            client.pipeline([("MULTI",), ("DEL", "missing"), ("SET", "new", 1)])
             node.call("CONFIG", "SET", "storage.min_free_bytes", 1 << 40)
-            harness.wait_until(lambda: not accepted(node, ("SET", "k", 1)), "a refusal")
+            harness.wait_until(lambda: not accepted(node, ("APPEND", "k", 1)), "a refusal")
             self.assertRaisesRegex(harness.ReplyError, "NOSPACE", client.call, "EXEC")
             for command, reply in REMOVALS:
                 self.assertEqual(client.call(*command), reply, command)
             self.assertEqual(client.call("EVAL", UNLOCK, 1, "lock", "mine"), 1)
-            self.assertFalse(accepted(node, ("EVAL", "redis.call('SET', 'k', 1)", 0)))
+            self.assertFalse(accepted(node, ("EVAL", "redis.call('SET', 'new', 1)", 0)))
             self.assertFalse(accepted(node, ("RPUSH", "list", 1)))
 
 

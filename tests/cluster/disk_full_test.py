@@ -102,8 +102,8 @@ class DiskFull(unittest.TestCase):
 
     def writable(self, client):
         try:
-            client.call("SET", "key:0", VALUE + b"0")
-            return True
+            client.call("SET", "writable", VALUE)
+            return client.call("DEL", "writable") == 1
         except harness.ReplyError:
             return False
 
@@ -153,7 +153,7 @@ class DiskFull(unittest.TestCase):
             try:
                 server.start()
                 with server.client() as client:
-                    self.assertTrue(self.writable(client))
+                    self.assertEqual(client.call("SET", "key:0", VALUE + b"0"), "OK")
                 for start in range(4):
                     take_all_room(disk / f"ballast{start}", server)
                     server.kill()

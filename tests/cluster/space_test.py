@@ -5,6 +5,7 @@ work. Runs in a mount namespace of its own, with a small tmpfs and a memory cap 
 
 KVORUM_SEED is the first seed of the random test, and KVORUM_SEEDS their number."""
 
+import concurrent.futures
 import contextlib
 import os
 import random
@@ -153,6 +154,21 @@ class Directed(unittest.TestCase):
             self.assertLess(history_bytes(node), before + MIB)
             self.assertEqual(node.restart().call("DEL", *keys), len(keys))
             wait_writable(node)
+
+    def test_long_requests_do_not_block_the_log(self):
+        def names(megabytes):
+            return [b"%060000d" % number for number in range(megabytes * MIB // 60_000)]
+
+        with capped_cluster([(300, 1024)] * 3) as cluster:
+            (reply,) = pipeline(cluster.follower(), [("DEL", *names(150))])
+            self.assertTrue(lacks_space(reply), reply)
+            # Each of these fits.
+            removal = [("DEL", *names(60))]
+            with concurrent.futures.ThreadPoolExecutor(6) as pool:
+                replies = list(pool.map(lambda node: pipeline(node, removal)[0], cluster.nodes * 2))
+            self.assertIn(0, replies)
+            for each in cluster.nodes:
+                wait_writable(each)
 
     def test_the_history_gives_way_for_the_smallest_disk(self):
         with capped_cluster([(900, 512)] * 3) as cluster:

@@ -88,11 +88,11 @@ void version_all_keys(storage::Store& store) {
   }
 }
 
-CommandRunner::CommandRunner(storage::Store& store)
+CommandRunner::CommandRunner(storage::Store& store, MeterLimits meter_limits)
     : store_(store),
       reader_(store.new_reader()),
       writer_(store.new_writer()),
-      executor_(test_table()),
+      executor_(test_table(), kPartWeightMax, meter_limits),
       index_(store.applied_state().applied.index.value()) {
   if (store.applied_state().configuration_changes == 0) set_feature_level(store, kFeatureLevelMax);
 }
@@ -168,6 +168,7 @@ std::vector<std::string> CommandRunner::apply(std::string batch) {
   ReplyBuffer replies;
   events_.clear();
   parts = 0;
+  executor_.set_sort_bytes(sort_bytes);
   for (Executed executed = Executed::kFailed; executed != Executed::kDone;) {
     const size_t events_before = events_.size();
     const ReplyBuffer::Mark replies_before = replies.mark();

@@ -42,7 +42,7 @@ void version_all_keys(storage::Store& store);
 class CommandRunner {
  public:
   // A store without a configuration gets the highest feature level.
-  explicit CommandRunner(storage::Store& store);
+  explicit CommandRunner(storage::Store& store, MeterLimits meter_limits = {});
 
   // The readable reply. The second form splits its line at spaces.
   std::string run(const Words& args);
@@ -80,6 +80,7 @@ class CommandRunner {
   resp::Protocol protocol = resp::Protocol::kResp2;
   ArgumentLimits limits;
   WorkLimits work_limits;
+  uint64_t sort_bytes = kSortBytesMin;
   // The number of times that an entry was executed again because its transaction failed.
   uint64_t retries = 0;
   uint64_t parts = 0;  // of the last entry

@@ -3,6 +3,7 @@
 
 #include "command/acl/user.h"
 #include "command/settings/settings_ledger.h"
+#include "command/shared/stored_options.h"
 #include "tests/command/command_fixture.h"
 
 namespace kvorum::command::testing {

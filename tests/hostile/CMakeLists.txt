@@ -18,6 +18,7 @@ kvorum_process_test(hostile.replicated_log SCRIPT replicated_log_test.py SECONDS
 kvorum_process_test(hostile.sessions SCRIPT sessions_test.py LOAD 2 LABELS hostile)
 kvorum_process_test(hostile.slow_reader SCRIPT slow_reader_test.py SECONDS 8 LOAD 2
   LABELS hostile long)
+kvorum_process_test(hostile.small_node SCRIPT small_node_test.py SECONDS 20 LABELS hostile long)
 kvorum_process_test(hostile.stranger SCRIPT stranger_test.py LOAD 2 LABELS hostile)
 kvorum_process_test(hostile.subscriptions SCRIPT subscriptions_test.py SECONDS 12 LOAD 2
   LABELS hostile long)

@@ -88,6 +88,7 @@ class Peers(unittest.TestCase):
 
     def test_a_member_with_a_password_that_has_lost_the_secret_says_so(self):
         cluster = self.cluster(3)
+        secret = cluster.wait_leader().call("RAFT", "SECRET")
         node = cluster.follower()
         node.kill()
         (node.folder / "data/secret").unlink(missing_ok=True)
@@ -96,6 +97,12 @@ class Peers(unittest.TestCase):
         harness.wait_until(lambda: "RAFT SECRET shows" in whole_log(node), "advice")
         with self.assertRaisesRegex(Refused, "its peer port is closed"):
             Peer(node.peer_port)
+        harness.wait_until(node.ready, "it answers")
+        with node.client() as client:
+            client.call("AUTH", "pw")
+            self.assertIn(b"raft_peer_port_closed:1\r\n", client.call("INFO", "raft"))
+            client.call("CONFIG", "SET", "raft.secret", secret)
+            self.assertIn(b"raft_peer_port_closed:0\r\n", client.call("INFO", "raft"))
 
     def test_forged_messages_end_nobody(self):
         cluster = self.cluster(3)

@@ -143,6 +143,7 @@ class Rdb(NodeCase):
         if shutil.disk_usage(self.data).free > 1 << 40:
             harness.skip("the disk is too large to look full")
         self.call("CONFIG", "SET", "storage.min_free_bytes", 1 << 40)
+        harness.wait_until(lambda: b"aof_last_write_status:err" in self.call("INFO"), "a full disk")
         self.assertIn("no room", self.download(status=1))
 
 

@@ -192,7 +192,7 @@ void request_timeout(Running& node) {
   TestClient reader(node.harness);
   second.stop();
   EXPECT_TRUE(eventually([&] { return reader.run("GET", "k").is_error(); }));
-  EXPECT_TRUE(eventually([&] { return node.client.run("SET", "k", "v").is_error(); }));
+  EXPECT_TRUE(eventually([&] { return node.client.run("APPEND", "k", "v").is_error(); }));
 }
 
 std::string last_index(Running& node) {
@@ -326,7 +326,7 @@ void min_free(Running& node) {
   node.set("storage.min_free_bytes", std::to_string(kMost));
   EXPECT_TRUE(eventually([&] { return node.client.run("SET", "k", "v").is_error(); }));
   node.set("storage.min_free_bytes", "0");
-  EXPECT_TRUE(eventually([&] { return node.client.text("SET", "k", "v") == "OK"; }));
+  EXPECT_TRUE(eventually([&] { return node.client.text("SET", "new", "v") == "OK"; }));
 }
 
 // Keys that are due at the same time are removed by one entry, or by an entry for each key.

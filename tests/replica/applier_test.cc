@@ -39,8 +39,8 @@ class Listener final : public NoClients {
     last = live->last;
   }
   void events_skipped() override { heard.emplace_back("skipped"); }
-  void published(std::string /*channel*/, std::string message, bool /*shard*/) override {
-    messages.push_back(std::move(message));
+  void published(std::vector<command::ScriptMessage> all) override {
+    for (command::ScriptMessage& message : all) messages.push_back(std::move(message.text));
   }
 
   std::vector<std::string> heard;
@@ -200,13 +200,23 @@ TEST_F(ApplierTest, BeginsNoCheckWhileAnotherIsOpen) {
   EXPECT_EQ(state_.applied_index.load(), kChecks);
 }
 
+TEST_F(ApplierTest, AbridgesTheEventsOfAHeavyEntry) {
+  state_.interest.add_all();
+  applier_.limit_events(1 << 20);
+  const std::string value(1 << 20, 'v');
+  command::BatchBuilder batch;
+  add(batch, {"SET", "a", value});
+  add(batch, {"RPUSH", "list", "1", "2", "3"});
+  apply(batch);
+  EXPECT_THAT(listener_.heard, ElementsAre("executed 2/1: 1 2", "2 events", "done 2/1"));
+}
+
 // These are too many events to hold in memory.
 TEST_F(ApplierTest, LeavesTheEventsOfAVeryHeavyEntryToTheHistory) {
   state_.interest.add_all();
-  const std::string value(8 << 20, 'v');
+  applier_.limit_events(1000);
   command::BatchBuilder batch;
-  add(batch, {"SET", "a", value});
-  for (int i = 0; i < 8; ++i) add(batch, {"SETRANGE", "a", "0", "w"});
+  for (int i = 0; i < 100; ++i) add(batch, {"INCR", "a"});
   apply(batch);
   EXPECT_THAT(listener_.heard, ElementsAre("skipped", "done 2/1"));
 }

@@ -1,7 +1,7 @@
 // What removals from a full disk are worth.
-#include "replica/disk_margin.h"
-
 #include <gtest/gtest.h>
+
+#include "replica/disk_watch.h"
 
 namespace kvorum::replica {
 namespace {
@@ -17,7 +17,7 @@ class DiskMarginTest : public testing::Test {
     stats_.disk_bytes_free = 2 * kMinFree;
   }
 
-  uint64_t keep_free() { return margin_.look(stats_, kMinFree); }
+  uint64_t keep_free() { return disk_.follow_margin(stats_, kMinFree); }
 
   void fill() {
     EXPECT_EQ(keep_free(), kMinFree);
@@ -28,7 +28,7 @@ class DiskMarginTest : public testing::Test {
 
   NodeState state_;
   storage::StoreStats stats_;
-  DiskMargin margin_{state_};
+  DiskWatch disk_{"/", state_};
 };
 
 TEST_F(DiskMarginTest, IsMarginalUntilTheDiskHasTwiceItsMinimum) {

@@ -23,20 +23,20 @@ TEST(DiskWatch, HoldsAReserveWhileThereIsRoomForIt) {
   storage::on_small_disk(folder.path(), 64, [&] {
     NodeState state;
     DiskWatch disk(folder.path(), state);
-    disk.look(10 * kMiB, 8 * kMiB);
+    disk.keep_free(10 * kMiB, 8 * kMiB);
     CHECK(!state.disk_low.load());
     CHECK(free_bytes(folder.path()) == 56 * kMiB);
     const std::string ballast = folder.path("store/ballast");
     storage::fill_disk(ballast, 9 * kMiB);
-    disk.look(10 * kMiB, 8 * kMiB);
+    disk.keep_free(10 * kMiB, 8 * kMiB);
     CHECK(state.disk_low.load(), "the reserve is no room for writes");
     CHECK(free_bytes(folder.path()) == 9 * kMiB, "it is not given up before it is needed");
     CHECK(disk.give_up_reserve());
     CHECK(!disk.give_up_reserve());
-    disk.look(10 * kMiB, 8 * kMiB);
+    disk.keep_free(10 * kMiB, 8 * kMiB);
     CHECK(state.disk_low.load());
     std::filesystem::remove(ballast);
-    disk.look(10 * kMiB, 8 * kMiB);
+    disk.keep_free(10 * kMiB, 8 * kMiB);
     CHECK(!state.disk_low.load());
     CHECK(free_bytes(folder.path()) == 56 * kMiB);
   });
@@ -47,7 +47,7 @@ TEST(DiskWatch, GivesTheReserveToWhoeverMustWrite) {
   storage::on_small_disk(folder.path(), 64, [&] {
     NodeState state;
     DiskWatch disk(folder.path(), state);
-    disk.look(10 * kMiB, 8 * kMiB);
+    disk.keep_free(10 * kMiB, 8 * kMiB);
     storage::fill_disk(folder.path("store/ballast"), 0);
     disk.wait_for_room();
     CHECK(state.disk_low.load(), "writes are refused at once");
@@ -59,7 +59,7 @@ TEST(DiskWatch, GivesTheReserveToWhoeverMustWrite) {
       DiskWatch restarted(folder.path(), state);
       restarted.begin();
       CHECK(free_bytes(folder.path()) == kMiB);
-      restarted.look(10 * kMiB, 8 * kMiB);
+      restarted.keep_free(10 * kMiB, 8 * kMiB);
     }
   });
 }
@@ -68,7 +68,7 @@ TEST(DiskWatch, StartsWithTheReserveOnAFullDisk) {
   storage::StoreFolder folder;
   storage::on_small_disk(folder.path(), 64, [&] {
     NodeState state;
-    DiskWatch(folder.path(), state).look(10 * kMiB, 8 * kMiB);
+    DiskWatch(folder.path(), state).keep_free(10 * kMiB, 8 * kMiB);
     DiskWatch(folder.path(), state).begin();
     CHECK(free_bytes(folder.path()) == 56 * kMiB, "it is not needed");
     storage::fill_disk(folder.path("store/ballast"), 0);

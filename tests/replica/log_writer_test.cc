@@ -170,6 +170,30 @@ TEST_F(LogWriterFixture, HoldsWritesBackWhileTheDiskIsFullAndLosesNone) {
   EXPECT_EQ(recovered.entries.size(), 2u);
 }
 
+TEST_F(LogWriterFixture, ReportsNothingAsPersistedWhileItsSyncFindsTheDiskFull) {
+  open();
+  for (const uint64_t nth : {1U, 2U, 3U, 4U}) {
+    files.fail(storage::FaultFileSystem::Operation::kSync, nth, ENOSPC);
+  }
+  for (uint64_t i = 1; i <= 2; ++i) {
+    writer->post_persist(entries(i, i, 10));
+    writer->drain();
+    EXPECT_TRUE(state.log_blocked.load());
+    EXPECT_EQ(state.wal_syncs.load(), 0u);
+  }
+  for (int retry = 0; retry < 4; ++retry) {
+    writer->post_retry();
+    writer->drain();
+  }
+  EXPECT_FALSE(state.refuses_writes());
+  writer.reset();
+  files.crash(1);
+  storage::WalRecovery recovered;
+  storage::WalOptions options{.folder = "/d/wal", .segment_bytes = kSegmentBytes, .log_id = 7};
+  ASSERT_TRUE(storage::Wal::open(files, options, raft::Index(), recovered));
+  EXPECT_EQ(recovered.entries.size(), 2u);
+}
+
 using LogWriterDeathTest = LogWriterFixture;
 
 TEST_F(LogWriterDeathTest, EndsTheProcessWhenASyncFails) {

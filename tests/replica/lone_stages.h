@@ -20,7 +20,7 @@ class NoClients : public ClientGateway {
   void read_granted(uint32_t, uint64_t, bool, raft::Index) override {}
   void applied_moved(raft::Index) override {}
   void events_skipped() override {}
-  void published(std::string, std::string, bool) override {}
+  void published(std::vector<command::ScriptMessage>) override {}
   void slow(SlowNote) override {}
 };
 

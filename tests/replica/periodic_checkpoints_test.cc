@@ -35,12 +35,11 @@ class CheckpointAtRest : public ::testing::Test {
   ManualClock clock_;
   NodeState state_;
   Config::Storage options_;
-  DiskWatch disk_{"/", state_};
   NoClients clients_;
   RequestWaker waker_;
   command::testing::TestStore store_{command::testing::StoreKind::kWiredTiger};
   Snapshotter snapshotter_{store_.get(), clock_, state_, clients_, waker_};
-  PeriodicCheckpoints checkpoints_{clock_, state_, disk_};
+  PeriodicCheckpoints checkpoints_{clock_, state_};
 };
 
 TEST_F(CheckpointAtRest, FollowsABurst) {

@@ -37,6 +37,35 @@ TEST(ReplyWriter, LeavesOutStringsThatMakeTheBufferTooLong) {
   EXPECT_FALSE(next.incomplete());
 }
 
+TEST(ReplyWriter, StopsGrowingOnceItIsIncomplete) {
+  std::string out;
+  ReplyWriter writer(out, Protocol::kResp3, 100);
+  writer.verbatim("txt", std::string(200, 'x'));
+  EXPECT_TRUE(out.empty() && writer.incomplete());
+  for (int i = 0; i < 100; ++i) {
+    writer.array(7);
+    writer.simple("text");
+    writer.integer(i);
+    writer.real(0.5);
+    writer.boolean(true);
+    writer.big_number("1");
+    writer.null();
+    writer.null_array();
+  }
+  EXPECT_LT(out.size(), 110U);
+  EXPECT_EQ(writer.room(), 0U);
+}
+
+TEST(ReplyWriter, TakesLittleMoreMemoryThanItsLimit) {
+  constexpr size_t kLimit = 16 << 20;
+  std::string out;
+  ReplyWriter writer(out, Protocol::kResp2, kLimit);
+  const std::string text(15'000, 'x');
+  while (!writer.incomplete()) writer.bulk(text);
+  EXPECT_GT(out.size(), kLimit - text.size());
+  EXPECT_LT(out.capacity(), kLimit + kLimit / 8);
+}
+
 TEST(ReplyWriter, WritesEachTypeInBothProtocols) {
   struct Case {
     std::function<void(ReplyWriter&)> write;

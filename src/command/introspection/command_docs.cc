@@ -97,7 +97,10 @@ void command_docs(const CommandTable& table, Args args, ReplyWriter& reply) {
     }
   }
   reply.map(rows.size());
-  for (const CommandSpec* row : rows) write_docs(table, *row, reply);
+  for (const CommandSpec* row : rows) {
+    if (reply.incomplete()) return;
+    write_docs(table, *row, reply);
+  }
 }
 
 }  // namespace kvorum::command

@@ -102,6 +102,7 @@ void write_key_specs(const CommandSpec& spec, ReplyWriter& reply) {
 }
 
 void write_info(const CommandTable& table, const CommandSpec& spec, ReplyWriter& reply) {
+  if (reply.incomplete()) return;
   reply.array(10);
   reply.bulk(spec.name);
   reply.integer(spec.arity);

@@ -184,18 +184,19 @@ void export_stream(Keyspace& keys, std::string_view stored, rdb::FileWriter& fil
   });
 }
 
-std::string new_stream(Keyspace& keys, const rdb::Stream& stream) {
-  StreamWriter writer(keys, {});
+void put_entries(StreamWriter& writer, const rdb::Stream& stream) {
   std::vector<std::string_view> words;
   for (const rdb::StreamEntry& entry : stream.entries) {
     words.clear();
     for (const auto& [name, value] : entry.fields) words.insert(words.end(), {name, value});
     writer.put(stored_id(entry.id), words);
   }
+}
+
+void put_ids_and_groups(StreamWriter& writer, const rdb::Stream& stream, FeatureLevel level) {
   writer.put_ids(stored_id(stream.last_id), std::min(stream.entries_added, kStreamCountMax),
                  stored_id(stream.max_deleted_id));
-  for (const rdb::Group& group : stream.groups) put_group(writer, group, keys.feature_level());
-  return writer.stored();
+  for (const rdb::Group& group : stream.groups) put_group(writer, group, level);
 }
 
 }  // namespace kvorum::command

@@ -7,6 +7,7 @@
 #include "command/keys/dumped_types.h"
 #include "rdb/file_writer.h"
 #include "rdb/value.h"
+#include "state/collection/stream.h"
 #include "state/keyspace.h"
 
 namespace kvorum::command {
@@ -15,7 +16,8 @@ rdb::Stream read_stream(Keyspace& keys, std::string_view stored, DumpAllowance& 
 // Writes the value a few entries at a time.
 void export_stream(Keyspace& keys, std::string_view stored, rdb::FileWriter& file);
 
-// Puts the rows of a new stream, and returns what the key's row must hold. Tells of no changes.
-std::string new_stream(Keyspace& keys, const rdb::Stream& stream);
+// These fill a new stream, in this order. They tell of no changes.
+void put_entries(StreamWriter& writer, const rdb::Stream& stream);
+void put_ids_and_groups(StreamWriter& writer, const rdb::Stream& stream, FeatureLevel level);
 
 }  // namespace kvorum::command

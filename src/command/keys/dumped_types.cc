@@ -28,8 +28,17 @@ std::optional<rdb::Value> load_string(Keyspace&, std::string_view stored,
   return allowance.take(stored.size()) ? rdb::String(stored) : rdb::String();
 }
 
-std::string store_string(Keyspace&, rdb::Value value) {
-  return std::get<rdb::String>(std::move(value));
+std::string store_string(Keyspace&, ParsedDump& value) {
+  return std::get<rdb::String>(std::move(value.last_part()));
+}
+
+// Until the transaction fails.
+template <class Type, class Store>
+void store_parts(Keyspace& keys, const ParsedDump& value, const Store& store) {
+  value.for_each_part([&](const rdb::Value& part) {
+    store(std::get<Type>(part));
+    return !keys.failed();
+  });
 }
 
 std::optional<rdb::Value> load_list(Keyspace& keys, std::string_view stored,
@@ -43,10 +52,11 @@ std::optional<rdb::Value> load_list(Keyspace& keys, std::string_view stored,
   return dumped;
 }
 
-std::string store_list(Keyspace& keys, rdb::Value value) {
+std::string store_list(Keyspace& keys, ParsedDump& value) {
   List list(keys, {});
-  for (const std::string& element : std::get<rdb::List>(value).elements)
-    list.add(Side::kRight, element);
+  store_parts<rdb::List>(keys, value, [&list](const rdb::List& part) {
+    for (const std::string& element : part.elements) list.add(Side::kRight, element);
+  });
   return list.stored();
 }
 
@@ -63,9 +73,11 @@ std::optional<rdb::Value> load_set(Keyspace& keys, std::string_view stored,
   return dumped;
 }
 
-std::string store_set(Keyspace& keys, rdb::Value value) {
+std::string store_set(Keyspace& keys, ParsedDump& value) {
   Elements set(keys, {}, Elements::Kind::kSet);
-  for (const std::string& member : std::get<rdb::Set>(value).members) set.add_later(member, {});
+  store_parts<rdb::Set>(keys, value, [&set](const rdb::Set& part) {
+    for (const std::string& member : part.members) set.add_later(member, {});
+  });
   set.flush();
   return set.stored();
 }
@@ -84,8 +96,11 @@ std::optional<rdb::Value> load_hash(Keyspace& keys, std::string_view stored,
   return dumped;
 }
 
-std::string store_hash(Keyspace& keys, rdb::Value value) {
-  return new_hash(keys, std::get<rdb::Hash>(value).fields);
+std::string store_hash(Keyspace& keys, ParsedDump& value) {
+  Elements hash(keys, {});
+  store_parts<rdb::Hash>(keys, value,
+                         [&hash](const rdb::Hash& part) { fill_hash(hash, part.fields); });
+  return hash.stored();
 }
 
 std::optional<rdb::Value> load_sorted_set(Keyspace& keys, std::string_view stored,
@@ -101,10 +116,11 @@ std::optional<rdb::Value> load_sorted_set(Keyspace& keys, std::string_view store
   return dumped;
 }
 
-std::string store_sorted_set(Keyspace& keys, rdb::Value value) {
+std::string store_sorted_set(Keyspace& keys, ParsedDump& value) {
   SortedSet set(keys, {});
-  for (const rdb::Scored& scored : std::get<rdb::SortedSet>(value).members)
-    set.fill(scored.member, scored.score);
+  store_parts<rdb::SortedSet>(keys, value, [&set](const rdb::SortedSet& part) {
+    for (const rdb::Scored& scored : part.members) set.fill(scored.member, scored.score);
+  });
   set.finish_filling();
   return set.stored();
 }
@@ -114,8 +130,12 @@ std::optional<rdb::Value> load_stream(Keyspace& keys, std::string_view stored,
   return read_stream(keys, stored, allowance);
 }
 
-std::string store_stream(Keyspace& keys, rdb::Value value) {
-  return new_stream(keys, std::get<rdb::Stream>(value));
+std::string store_stream(Keyspace& keys, ParsedDump& value) {
+  StreamWriter stream(keys, {});
+  store_parts<rdb::Stream>(keys, value,
+                           [&stream](const rdb::Stream& part) { put_entries(stream, part); });
+  put_ids_and_groups(stream, std::get<rdb::Stream>(value.last_part()), keys.feature_level());
+  return stream.stored();
 }
 
 std::optional<std::string> dump_chunks(Keyspace& keys, const storage::Record& stored,

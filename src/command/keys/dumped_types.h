@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "command/keys/dump.h"
 #include "rdb/value.h"
 #include "resp/reply_writer.h"
 #include "state/keyspace.h"
@@ -39,7 +40,7 @@ struct DumpedType {
                                     DumpAllowance& allowance);
   // Returns what the key's row must hold, and puts the element rows of a large collection. Tells of
   // no changes, because RESTORE is one change.
-  std::string (*store)(Keyspace& keys, rdb::Value value);
+  std::string (*store)(Keyspace& keys, ParsedDump& value);
 };
 const DumpedType& dumped_type(const rdb::Value& value);
 

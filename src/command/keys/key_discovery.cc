@@ -30,12 +30,7 @@ struct FetchPage {
 class FetchedKeys {
  public:
   FetchedKeys(Keyspace& keys, ReplyWriter& reply, const FetchPage& page = {})
-      : keys_(keys),
-        reply_(reply),
-        page_(page),
-        entries_(
-            bytes_, reply.protocol(),
-            reply.buffer_bytes_max() - std::min(reply.buffer_bytes_max(), reply.buffer().size())) {}
+      : keys_(keys), reply_(reply), page_(page), entries_(bytes_, reply.protocol(), reply.room()) {}
 
   // False: the page is full, or it is too much. `record` may be as stored.
   bool add(std::string_view key, const storage::Record& record) {

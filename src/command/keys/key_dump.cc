@@ -77,7 +77,8 @@ void restore(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<int64_t> ttl = parse_integer(args[2], reply);
   if (!ttl) return;
   if (*ttl < 0) return reply.error(kInvalidTtl);
-  Result<rdb::Value> value = parse_dump(args[3], keys.feature_level(), keys.value_bytes_max());
+  Result<ParsedDump> value =
+      ParsedDump::parse(args[3], keys.feature_level(), keys.value_bytes_max(), keys.sort_bytes());
   if (!value) return reply.error(value.error().message);
   const auto now = static_cast<int64_t>(keys.now());
   int64_t deadline = *ttl;  // 0: none
@@ -89,8 +90,10 @@ void restore(Keyspace& keys, Args args, ReplyWriter& reply) {
     return reply.ok();
   }
   keys.announce_new(args[1]);
-  const DumpedType& type = dumped_type(*value);
-  keys.put(args[1], old, type.store(keys, *std::move(value)),
+  const DumpedType& type = dumped_type(value->last_part());
+  const std::string stored = type.store(keys, *value);
+  if (keys.failed()) return;
+  keys.put(args[1], old, stored,
            {.type = type.type,
             .deadline = static_cast<UnixMillis>(deadline),
             .event = events::kRestore,

@@ -12,12 +12,10 @@
 #include "command/keys/selected_keys.h"
 #include "state/collection/bulk_change.h"
 #include "state/database.h"
+#include "state/memory/portions.h"
 
 namespace kvorum::command {
 namespace {
-
-// How many names DELALL holds in memory.
-constexpr size_t kDeletedPortionMax = 1024;
 
 // The selected keys that the user of the command may access.
 class PermittedKeys {
@@ -77,23 +75,18 @@ void delall(Keyspace& keys, Args args, ReplyWriter& reply) {
   const PermittedKeys selected(keys, *selection, delall_row(), acl::kMayWrite);
   if (!may_delete(keys, selected, reply)) return;
   int64_t removed = 0;
-  std::optional<std::string> last;
-  std::vector<std::string> portion;
-  do {
-    portion.clear();
-    selected.for_each(last, nullptr, [&](std::string_view key, const storage::Record&) {
-      portion.emplace_back(key);
-      return portion.size() < kDeletedPortionMax;
-    });
-    for (const std::string& shown : portion) {
-      const std::string key = qualify(keys.database(), shown);
-      const std::optional<storage::KeyHeader> header = keys.open_header(key);
-      if (!header) continue;
+  const auto walk = [&selected](std::optional<std::string_view> after, const AddName& add) {
+    selected.for_each(after, nullptr,
+                      [&](std::string_view key, const storage::Record&) { return add(key); });
+  };
+  handle_in_portions(keys, kNoLimit, walk, [&](const std::string& shown) {
+    const std::string key = qualify(keys.database(), shown);
+    if (const std::optional<storage::KeyHeader> header = keys.open_header(key)) {
       keys.remove(key, *header, events::kDel);
       ++removed;
     }
-    if (!portion.empty()) last = portion.back();
-  } while (portion.size() == kDeletedPortionMax && !keys.failed());
+    return true;
+  });
   reply.integer(removed);
 }
 

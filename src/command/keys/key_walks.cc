@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/glob.h"
+#include "command/counted_strings.h"
+#include "command/executable.h"
 #include "command/families.h"
 #include "command/scan_options.h"
 #include "state/database.h"
@@ -105,8 +107,10 @@ bool for_each_sorted_before(Keyspace& keys, std::optional<EventId> before,
 // The cursor is the id at which the oldest key visited so far was created. The next page begins
 // with the keys created before it. A key keeps this id for as long as it exists, so it is visited
 // exactly once. The cursor only decreases, so newer keys are not visited.
-ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) {
+ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options, size_t bytes_max) {
   ScanPage page;
+  uint64_t found = 0;
+  size_t bytes = 0;
   const CursorForm form(keys);
   EventId oldest;
   // Keys of other databases are passed over, but not too many in one call.
@@ -116,7 +120,7 @@ ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) 
   const auto visit = [&](EventId created, std::optional<std::string_view> key) {
     const bool may_end =
         form.is_exact(oldest) ? created != oldest : created.revision != oldest.revision;
-    const bool enough = page.keys.size() >= options.count || visited >= visited_max;
+    const bool enough = found >= options.count || visited >= visited_max;
     if (enough && may_end) {
       page.cursor = form.before(oldest);
       return false;
@@ -125,8 +129,12 @@ ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) 
     if (page.too_long) return false;
     oldest = created;
     ++visited;
-    if (key) page.keys.emplace_back(*key);
-    return true;
+    if (!key) return true;
+    ++found;
+    if (options.pattern && !options.pattern->matches(*key)) return true;
+    bytes += sizeof(std::string) + page.keys.emplace_back(*key).size();
+    page.too_long = bytes > bytes_max;
+    return !page.too_long;
   };
   if (!is_small_share(keys, options.count)) {
     keys.keys().for_each_created_before(keys.database(), before, visit);
@@ -137,7 +145,6 @@ ScanPage read_page(Keyspace& keys, uint64_t cursor, const ScanOptions& options) 
 }
 
 bool wanted(Keyspace& keys, std::string_view key, const ScanOptions& options, bool may_hide) {
-  if (options.pattern && !options.pattern->matches(key)) return false;
   if (!may_hide && !options.type) return true;
   const std::optional<KeyHeader> header =
       keys.find_header(qualify(keys.database(), key), Keyspace::Miss::kQuiet);
@@ -155,9 +162,7 @@ void keys_matching(Keyspace& keys, Args args, ReplyWriter& reply) {
     return;
   }
   const Glob glob(pattern);
-  std::string found;
-  size_t count = 0;
-  ReplyWriter writer(found, reply.protocol());
+  CountedStrings found(reply);
   bool whole = true;
   keys.keys().for_each(keys.database(), prefix.text,
                        [&](std::string_view key, const Record& record) {
@@ -165,13 +170,11 @@ void keys_matching(Keyspace& keys, Args args, ReplyWriter& reply) {
                          if (!whole) return false;
                          if (keys.due(record.header)) return true;
                          if (!prefix.is_prefix() && !glob.matches(key)) return true;
-                         writer.bulk(key);
-                         ++count;
-                         return true;
+                         // A script is charged for the whole walk.
+                         return found.add(key) || keys.in_write();
                        });
   if (!whole) return reply.leave_out();
-  reply.array(count);
-  reply.raw(found);
+  found.write_array();
 }
 
 void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -180,7 +183,7 @@ void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<ScanOptions> options =
       parse_scan_options(keys, args, 2, ScanOf::kKeys, reply);
   if (!options) return;
-  ScanPage page = read_page(keys, *cursor, *options);
+  ScanPage page = read_page(keys, *cursor, *options, working_bytes_max(keys, reply));
   if (page.too_long) return reply.leave_out();
   const UnixMillis first_deadline = keys.view().first_deadline();
   // Until the repair has ended, some stored names belong to no key (KeyStore::repair).

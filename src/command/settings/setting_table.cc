@@ -1,14 +1,12 @@
 #include "command/settings/setting_table.h"
 
 #include <algorithm>
-#include <set>
 
 #include "base/bytes.h"
 #include "base/notify_flags.h"
 #include "base/parse_number.h"
 #include "command/acl/user.h"
 #include "command/shared/stored_options.h"
-#include "state/collection/packed.h"
 
 namespace kvorum::command {
 namespace {
@@ -242,21 +240,6 @@ CacheOptions changed_cache_options(CacheOptions options, const Settings& changes
                             .databases.value_or(std::vector<DatabaseLimit>());
   }
   return options;
-}
-
-std::string prefixes_value(const std::vector<std::string>& prefixes) {
-  std::string packed;
-  std::set<std::string_view> seen;
-  for (const std::string& prefix : prefixes) {
-    if (seen.insert(prefix).second) append_packed(packed, prefix);
-  }
-  return packed;
-}
-
-std::vector<std::string> prefixes_of(std::string_view value) {
-  std::vector<std::string> prefixes;
-  for (PackedReader reader(value); !reader.done();) prefixes.emplace_back(reader.next());
-  return prefixes;
 }
 
 }  // namespace kvorum::command

@@ -75,7 +75,5 @@ Settings user_settings(const acl::StoredUsers& users);
 acl::StoredUsers changed_users(acl::StoredUsers users, const Settings& changes);
 Settings cache_settings(const CacheOptions& options);
 CacheOptions changed_cache_options(CacheOptions options, const Settings& changes);
-std::string prefixes_value(const std::vector<std::string>& prefixes);
-std::vector<std::string> prefixes_of(std::string_view value);
 
 }  // namespace kvorum::command

@@ -34,9 +34,8 @@ Status check_new_victims(Keyspace& keys, const CacheRules& before, const CacheRu
   }
   if (!offers_more || !count_exceeds(keys, sharing, limit.max_bytes)) return ok();
   return fail(
-      "ERR CONFIG SET failed - the data exceed maxmemory, so this would evict keys at once. If "
-      "they "
-      "may be evicted, name the limit too: CONFIG SET maxmemory-policy {} maxmemory {}",
+      "ERR CONFIG SET failed - the data exceed maxmemory, so this would evict keys at once. "
+      "If they may be evicted, name the limit too: CONFIG SET maxmemory-policy {} maxmemory {}",
       policy_name(limit.policy), limit.max_bytes);
 }
 

@@ -1,6 +1,6 @@
 #include "command/shared/stored_options.h"
 
-#include <algorithm>
+#include <set>
 
 #include "base/bytes.h"
 #include "base/feature_level.h"
@@ -15,13 +15,6 @@ std::string option_row(std::string_view name) {
   return std::string(kAfterBodies).append("C").append(name);
 }
 
-std::vector<std::string> read_prefix_option(storage::View& view, std::string_view name) {
-  std::vector<std::string> prefixes;
-  const std::string packed = read_option(view, name).value;
-  for (PackedReader reader(packed); !reader.done();) prefixes.emplace_back(reader.next());
-  return prefixes;
-}
-
 void share_option(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   write_option(keys, args[1], args[2]);
   reply.ok();
@@ -30,12 +23,8 @@ void share_option(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
 void set_secret_prefixes(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   std::vector<std::string> prefixes;
   if (args[1] == "ADD") prefixes = read_secret_prefixes(keys.view());
-  for (const std::string_view prefix : args.subspan(2)) {
-    if (std::ranges::count(prefixes, prefix) == 0) prefixes.emplace_back(prefix);
-  }
-  std::string packed;
-  for (const std::string& prefix : prefixes) append_packed(packed, prefix);
-  write_option(keys, kSecretsOption, packed);
+  prefixes.insert(prefixes.end(), args.begin() + 2, args.end());
+  write_option(keys, kSecretsOption, prefixes_value(prefixes));
   reply.ok();
 }
 
@@ -67,13 +56,28 @@ void write_option(Keyspace& keys, std::string_view name, std::string_view value)
   keys.put_element(option_row(name), stored.append(value));
 }
 
+std::string prefixes_value(const std::vector<std::string>& prefixes) {
+  std::string packed;
+  std::set<std::string_view> seen;
+  for (const std::string& prefix : prefixes) {
+    if (seen.insert(prefix).second) append_packed(packed, prefix);
+  }
+  return packed;
+}
+
+std::vector<std::string> prefixes_of(std::string_view value) {
+  std::vector<std::string> prefixes;
+  for (PackedReader reader(value); !reader.done();) prefixes.emplace_back(reader.next());
+  return prefixes;
+}
+
 std::vector<std::string> read_secret_prefixes(storage::View& view) {
   if (!view.applied_state().configuration->level.has_secret_prefixes()) return {};
-  return read_prefix_option(view, kSecretsOption);
+  return prefixes_of(read_option(view, kSecretsOption).value);
 }
 
 std::vector<std::string> read_versioned_prefixes(storage::View& view) {
-  return read_prefix_option(view, kVersionedOption);
+  return prefixes_of(read_option(view, kVersionedOption).value);
 }
 
 std::span<const CommandSpec> stored_option_commands() {

@@ -28,6 +28,9 @@ struct StoredOption {
 };
 StoredOption read_option(storage::View& view, std::string_view name);
 void write_option(Keyspace& keys, std::string_view name, std::string_view value);
+// A list of prefixes as an option's value, each once.
+std::string prefixes_value(const std::vector<std::string>& prefixes);
+std::vector<std::string> prefixes_of(std::string_view value);
 // Of watch.history.secret_prefixes, each without a final *.
 std::vector<std::string> read_secret_prefixes(storage::View& view);
 // The same for watch.history.versioned_prefixes.

@@ -98,7 +98,9 @@ void write_streams_after(Keyspace& keys, const StreamReadRequest& request,
     if (!record || record->header.type != ValueType::kStream) continue;
     Stream stream(keys, record->value);
     if (stream.length() == 0 || stream.top() <= positions[i]) continue;
-    GrowingArray entries(streams.add(request.keys[i]));
+    ReplyWriter& of_stream = streams.add(request.keys[i]);
+    if (of_stream.incomplete()) break;
+    GrowingArray entries(of_stream);
     stream.for_each(*positions[i].next(), kStreamIdMax, [&](StreamId id, std::string_view fields) {
       if (!keys.spend(kStepsPerReadEntry)) {
         reply.leave_out();
@@ -214,14 +216,14 @@ class GroupRead {
   }
 
   void deliver(StreamGroup& group, StreamsReply& streams) {
-    std::vector<StreamId> idle;
+    StreamGroup::Idle idle;
     if (request_.claim_ms) {
       idle = group.find_idle(stream_, keys_.now(), *request_.claim_ms, request_.most);
     }
     const bool has_new = stream_.length() > 0 && stream_.top() > group.last();
-    if (idle.empty() && !has_new) return;
+    if (idle.count == 0 && !has_new) return;
     GrowingArray entries(streams.add(key_));
-    for (const StreamId id : idle) claim(group, id, entries);
+    group.claim_idle(stream_, idle, [&](StreamId id) { claim(group, id, entries); });
     if (has_new && !is_full(entries.count())) deliver_new(group, entries);
     entries.finish();
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "command/executable.h"
 #include "command/families.h"
 #include "command/strings/string_access.h"
 
@@ -191,6 +192,7 @@ void lcs(Keyspace& keys, Args args, ReplyWriter& reply) {
   }
   const uint64_t cells = *a_size * *b_size;
   if (!keys.spend(early ? cells : cells / 16 + *a_size + *b_size)) return reply.leave_out();
+  if (cells > 0 && *a_size + *b_size > working_bytes_max(keys, reply)) return reply.leave_out();
   const std::string a = compared_bytes(keys, args[1], cells > 0 ? *a_size : 0);
   const std::string b = compared_bytes(keys, args[2], cells > 0 ? *b_size : 0);
   const LcsTable table(a, b);

@@ -3,6 +3,7 @@
 #include "command/geo/nearest_matches.h"
 #include "command/geo/search_area.h"
 #include "command/types/geo_common.h"
+#include "command/types/geo_store.h"
 #include "state/collection/sort_key.h"
 #include "state/database.h"
 
@@ -27,21 +28,6 @@ constexpr GeoDialect kGeoRadius{.center = GeoDialect::Center::kPosition, .is_wri
 constexpr GeoDialect kGeoRadiusRead{.center = GeoDialect::Center::kPosition};
 constexpr GeoDialect kGeoRadiusByMember{.center = GeoDialect::Center::kMember, .is_write = true};
 constexpr GeoDialect kGeoRadiusByMemberRead{.center = GeoDialect::Center::kMember};
-
-enum class GeoSort : uint8_t { kNone, kNearestFirst, kFarthestFirst };
-
-struct GeoSearch {
-  SearchArea area;
-  double unit = 1;     // of distances, in meters
-  uint64_t count = 0;  // 0: no limit
-  bool any = false;    // end after `count` members, even if others are closer
-  GeoSort sort = GeoSort::kNone;
-  bool with_distance = false;
-  bool with_hash = false;
-  bool with_position = false;
-  std::optional<std::string_view> store_at = {};
-  bool store_distances = false;
-};
 
 class GeoSearchParser {
  public:
@@ -321,17 +307,6 @@ void write_matches(const std::vector<GeoMatch>& matches, const GeoSearch& search
   }
 }
 
-void store_matches(Keyspace& keys, const std::vector<GeoMatch>& matches, const GeoSearch& search,
-                   BulkChange& change, const EventKind& event, ReplyWriter& reply) {
-  const auto elements = [&](const SortedSet::Visit& visit) {
-    for (const GeoMatch& match : matches) {
-      const double score = search.store_distances ? match.distance / search.unit : match.score;
-      if (!visit(match.member, score)) return;
-    }
-  };
-  store_elements(keys, *search.store_at, elements, change, event, reply);
-}
-
 template <const GeoDialect& kDialect>
 void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::string_view key = args[kDialect.key_at];
@@ -352,11 +327,9 @@ void geosearch(Keyspace& keys, Args args, ReplyWriter& reply) {
     };
     return write_matches(matches_of(set, *search, continues), *search, reply);
   }
-  BulkChange change(keys, kSortedElementRows, kSortedElementBytes);
-  const std::vector<GeoMatch> matches =
-      matches_of(set, *search, [&](bool /*examined*/) { return change.read(reads); });
   const bool searches = kDialect.center == GeoDialect::Center::kOption;
-  store_matches(keys, matches, *search, change,
+  set.own();
+  store_matches(keys, set, *search, reads,
                 searches ? events::kGeoSearchStore : events::kGeoRadiusStore, reply);
 }
 

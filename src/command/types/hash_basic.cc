@@ -197,10 +197,13 @@ bool check_hrandfield(Args args, ReplyWriter& reply) {
   return args.size() < 3 || parse_random_options(args, "withvalues", reply).has_value();
 }
 
-void write_random_field(const Hash::Field& field, bool with_values, ReplyWriter& reply) {
+// False: the reply has become too long.
+bool write_random_field(std::string_view name, std::string_view value, bool with_values,
+                        ReplyWriter& reply) {
   if (with_values && reply.protocol() == resp::Protocol::kResp3) reply.array(2);
-  reply.bulk(field.first);
-  if (with_values) reply.bulk(field.second);
+  reply.bulk(name);
+  if (with_values) reply.bulk(value);
+  return !reply.incomplete();
 }
 
 void hrandfield(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -223,13 +226,14 @@ void hrandfield(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!count) return;
   reply.array(*count * strings);
   if (wanted.count >= 0) {
-    for (const Hash::Field& field : hash->sample(*count)) {
-      write_random_field(field, wanted.with_values, reply);
-    }
-    return;
+    return hash->sample(*count, [&](std::string_view name, std::string_view value) {
+      // A script is charged for the whole sample.
+      return write_random_field(name, value, wanted.with_values, reply) || keys.in_write();
+    });
   }
   for (uint64_t i = 0; i < *count && !reply.incomplete(); ++i) {
-    write_random_field(hash->random().value_or(Hash::Field()), wanted.with_values, reply);
+    const auto [name, value] = hash->random().value_or(Hash::Field());
+    write_random_field(name, value, wanted.with_values, reply);
   }
 }
 

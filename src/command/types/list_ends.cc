@@ -34,7 +34,8 @@ uint64_t poppable(Keyspace& keys, std::string_view key, ListEdit& list, Side sid
   const SizeLimits limits = keys.size_limits();
   const List::Outermost found =
       list.outermost_within(side, std::min(count, limits.popped_max), limits.popped_list_bytes_max);
-  return may_return(keys, key.size() + found.reply_bytes, reply) ? found.elements : 0;
+  return may_return(keys, key.size() + found.reply_bytes, reply, found.elements) ? found.elements
+                                                                                 : 0;
 }
 
 void pop_into(ListEdit& list, Side side, uint64_t count, ReplyWriter& reply) {

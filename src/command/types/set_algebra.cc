@@ -1,6 +1,6 @@
 #include <algorithm>
-#include <deque>
 #include <limits>
+#include <numeric>
 #include <span>
 #include <string>
 #include <unordered_set>
@@ -12,113 +12,121 @@
 #include "rdb/types.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/merge.h"
+#include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {
 namespace {
 
 enum class SetOperation : uint8_t { kIntersection, kUnion, kDifference };
 
-// A deque, because elements must not be moved.
-using Sets = std::deque<Elements>;
 // Returns false to stop.
 using VisitMember = FunctionRef<bool(const PlacedMember& member)>;
 
 // `find` finds or opens a key. nullopt: an error reply was written.
 template <class Find>
-std::optional<Sets> load_sets(Keyspace& keys, Args names, const Find& find, ReplyWriter& reply) {
-  Sets sets;
+std::optional<CombinedSets> load_sets(Keyspace& keys, Args names, const Find& find,
+                                      ReplyWriter& reply) {
+  std::optional<CombinedSets> sets(std::in_place, keys, names, Elements::Kind::kSet);
   // A client may repeat a name millions of times. The first one also differs from later ones of the
   // same name, because those are subtracted from it.
-  std::unordered_set<std::string_view, StringHash> later;
-  for (std::string_view name : names) {
-    if (!sets.empty() && !later.insert(name).second) continue;
-    const std::optional<storage::Record> record = find(name);
+  const std::vector<uint32_t> first_of_later = first_positions(names.subspan(1));
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (i > 0 && first_of_later[i - 1] != i - 1) continue;
+    const std::optional<storage::Record> record = find(names[i]);
     if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
-    sets.emplace_back(keys, record ? record->value : std::string_view(), Elements::Kind::kSet)
-        .own();
+    sets->add(i, record);
   }
   return sets;
 }
 
-std::vector<Elements*> pointers_to(Sets& sets) {
-  std::vector<Elements*> pointers;
-  pointers.reserve(sets.size());
-  for (Elements& set : sets) pointers.push_back(&set);
-  return pointers;
-}
-
-std::vector<Elements*> smallest_first(Sets& sets) {
-  std::vector<Elements*> sorted = pointers_to(sets);
-  std::ranges::stable_sort(sorted, {}, &Elements::count);
+std::vector<uint32_t> smallest_first(const CombinedSets& sets) {
+  std::vector<uint32_t> sorted(sets.size());
+  std::iota(sorted.begin(), sorted.end(), 0);
+  std::ranges::stable_sort(sorted, {}, [&sets](uint32_t set) { return sets.count(set); });
   return sorted;
 }
 
 // Sets that have an order are not merged, so that the result keeps it.
-bool merges(const Keyspace& keys, SetOperation operation, Sets& sets) {
-  if (operation == SetOperation::kIntersection || !keys.size_limits().merges_sets) return false;
-  if (std::ranges::all_of(sets, &Elements::keeps_order)) return false;
-  return operation == SetOperation::kUnion || is_merging_faster(pointers_to(sets));
+bool merges(SetOperation operation, const CombinedSets& sets) {
+  if (operation == SetOperation::kIntersection || sets.all_keep_order()) return false;
+  return sets.keys().size_limits().merges_sets &&
+         (operation == SetOperation::kUnion || is_merging_faster(sets));
 }
 
 // About how many elements combine() reads.
-uint64_t elements_read(const Keyspace& keys, SetOperation operation, Sets& sets) {
+uint64_t elements_read(SetOperation operation, const CombinedSets& sets) {
   const uint64_t reads_each = 1 + kReadsPerLookup * (sets.size() - 1);
-  if (operation == SetOperation::kIntersection) {
-    return std::ranges::min_element(sets, {}, &Elements::count)->count() * reads_each;
-  }
-  if (operation == SetOperation::kDifference && !merges(keys, operation, sets)) {
-    return sets.front().count() * reads_each;
-  }
+  uint64_t fewest = sets.count(0);
   uint64_t elements = 0;
-  for (const Elements& set : sets) elements += set.count();
-  return elements;
+  for (uint32_t set = 0; set < sets.size(); ++set) {
+    fewest = std::min(fewest, sets.count(set));
+    elements += sets.count(set);
+  }
+  if (operation == SetOperation::kIntersection) return fewest * reads_each;
+  const bool looks_up = operation == SetOperation::kDifference && !merges(operation, sets);
+  return looks_up ? sets.count(0) * reads_each : elements;
 }
 
-void intersect(Sets& sets, const VisitMember& visit) {
-  const std::vector<Elements*> sorted = smallest_first(sets);
-  sorted.front()->for_each_placed([&](const PlacedMember& member, std::string_view) {
-    const bool common = std::all_of(sorted.begin() + 1, sorted.end(), [&member](Elements* set) {
-      return set->find_placed(member).has_value();
+void intersect(CombinedSets& sets, const VisitMember& visit) {
+  const std::vector<uint32_t> sorted = smallest_first(sets);
+  sets.for_each(sorted.front(), [&](const PlacedMember& member, double) {
+    const bool common = std::all_of(sorted.begin() + 1, sorted.end(), [&](uint32_t set) {
+      return sets.find(set, member).has_value();
     });
     return !common || visit(member);
   });
 }
 
-void subtract(Sets& sets, const VisitMember& visit) {
-  sets.front().for_each_placed([&](const PlacedMember& member, std::string_view) {
-    const bool removed = std::any_of(sets.begin() + 1, sets.end(), [&member](Elements& set) {
-      return set.find_placed(member).has_value();
-    });
-    return removed || visit(member);
+void subtract(CombinedSets& sets, const VisitMember& visit) {
+  sets.for_each(0, [&](const PlacedMember& member, double) {
+    for (uint32_t set = 1; set < sets.size(); ++set) {
+      if (sets.find(set, member)) return true;
+    }
+    return visit(member);
   });
 }
 
-void unite(Sets& sets, const VisitMember& visit) {
-  std::unordered_set<std::string, StringHash> met;
+// What becomes of the result. A stored set keeps the order of its members only while it is small.
+// The limits of replies and of BulkChange bound the other two, and a script pays only for what is
+// read until they are reached.
+enum class SetResult : uint8_t { kReplied, kCounted, kStored };
+
+void unite(CombinedSets& sets, SetResult result, const VisitMember& visit) {
+  constexpr uint64_t kMetBytesMax = 8 << 20;
+  constexpr uint64_t kMetMemberBytes = 64;
+  std::unordered_set<std::string, StringHash, std::equal_to<>> met;
+  uint64_t met_bytes = 0;
+  const auto is_full = [&] { return result == SetResult::kStored && met_bytes > kMetBytesMax; };
   bool more = true;
-  for (Elements& set : sets) {
-    if (!more) return;
-    set.for_each_placed([&](const PlacedMember& member, std::string_view) {
-      more = !met.emplace(member.name).second || visit(member);
-      return more;
+  for (uint32_t set = 0; set < sets.size() && more; ++set) {
+    sets.for_each(set, [&](const PlacedMember& member, double) {
+      if (is_full() || !met.emplace(member.name).second) return true;
+      met_bytes += member.name.size() + kMetMemberBytes;
+      return more = visit(member);
     });
   }
+  if (!more || !is_full()) return;
+  const UnpaidReads unpaid(sets.keys());
+  for_each_merged(sets, [&](const PlacedMember& member, std::span<const Occurrence>) {
+    return met.contains(member.name) || visit(member);
+  });
 }
 
 // Visits the members of the result, in the same order on every node.
-void combine(const Keyspace& keys, SetOperation operation, Sets& sets, const VisitMember& visit) {
-  if (merges(keys, operation, sets)) {
-    return for_each_merged(pointers_to(sets), [&](const PlacedMember& member,
-                                                  std::span<const Occurrence> found) {
-      const bool subtracted = operation == SetOperation::kDifference && found.back().source != 0;
-      return subtracted || visit(member);
-    });
+void combine(SetOperation operation, CombinedSets& sets, SetResult result,
+             const VisitMember& visit) {
+  if (merges(operation, sets)) {
+    return for_each_merged(
+        sets, [&](const PlacedMember& member, std::span<const Occurrence> found) {
+          const bool elsewhere = found.size() > 1 || found[0].set != 0;
+          return (operation == SetOperation::kDifference && elsewhere) || visit(member);
+        });
   }
   switch (operation) {
     case SetOperation::kIntersection:
       return intersect(sets, visit);
     case SetOperation::kUnion:
-      return unite(sets, visit);
+      return unite(sets, result, visit);
     case SetOperation::kDifference:
       return subtract(sets, visit);
   }
@@ -126,10 +134,11 @@ void combine(const Keyspace& keys, SetOperation operation, Sets& sets, const Vis
 
 // The same in Redis' order. Redis collects a union or difference in a set, which sorts its members
 // while they are few integers.
-void combine_in_order(const Keyspace& keys, SetOperation operation, Sets& sets,
+void combine_in_order(SetOperation operation, CombinedSets& sets, SetResult result,
                       const VisitMember& visit) {
-  if (operation == SetOperation::kIntersection || !keys.feature_level().has_redis_layouts()) {
-    return combine(keys, operation, sets, visit);
+  if (operation == SetOperation::kIntersection ||
+      !sets.keys().feature_level().has_redis_layouts()) {
+    return combine(operation, sets, result, visit);
   }
   std::vector<int64_t> integers;
   bool collects = true;
@@ -139,7 +148,7 @@ void combine_in_order(const Keyspace& keys, SetOperation operation, Sets& sets,
     return std::ranges::all_of(integers,
                                [&](int64_t each) { return visit({std::to_string(each)}); });
   };
-  combine(keys, operation, sets, [&](const PlacedMember& member) {
+  combine(operation, sets, result, [&](const PlacedMember& member) {
     if (!collects) return visit(member);
     const std::optional<int64_t> integer = parse_integer(member.name);
     if (!integer) return release() && visit(member);
@@ -150,21 +159,20 @@ void combine_in_order(const Keyspace& keys, SetOperation operation, Sets& sets,
 }
 
 // nullopt: the reply was written or is left out.
-std::optional<Sets> find_sets(Keyspace& keys, Args names, SetOperation operation,
-                              ReplyWriter& reply) {
-  std::optional<Sets> sets = load_sets(
+std::optional<CombinedSets> find_sets(Keyspace& keys, Args names, SetOperation operation,
+                                      ReplyWriter& reply) {
+  std::optional<CombinedSets> sets = load_sets(
       keys, names, [&keys](std::string_view name) { return keys.find_stored(name); }, reply);
-  if (!sets || !spend_elements(keys, elements_read(keys, operation, *sets), reply))
-    return std::nullopt;
+  if (!sets || !spend_elements(keys, elements_read(operation, *sets), reply)) return std::nullopt;
   return sets;
 }
 
 template <SetOperation operation>
 void read_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
-  std::optional<Sets> sets = find_sets(keys, args.subspan(1), operation, reply);
+  std::optional<CombinedSets> sets = find_sets(keys, args.subspan(1), operation, reply);
   if (!sets) return;
   CountedStrings members(reply);
-  combine_in_order(keys, operation, *sets,
+  combine_in_order(operation, *sets, SetResult::kReplied,
                    [&](const PlacedMember& member) { return members.add(member.name); });
   members.write_set();
 }
@@ -175,19 +183,20 @@ void store_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   const auto open = [&keys](std::string_view name) {
     return keys.open_stored(name, Keyspace::Miss::kTold);
   };
-  std::optional<Sets> sets = load_sets(keys, args.subspan(2), open, reply);
+  std::optional<CombinedSets> sets = load_sets(keys, args.subspan(2), open, reply);
   if (!sets) return;
   BulkChange change(keys);
-  if (change.limited() && change.read(elements_read(keys, operation, *sets))) {
-    combine(keys, operation, *sets,
+  if (change.limited() && change.read(elements_read(operation, *sets))) {
+    combine(operation, *sets, SetResult::kCounted,
             [&](const PlacedMember& member) { return change.count(member.name); });
   }
   if (!change.allowed(reply)) return;
   Elements result(keys, {}, Elements::Kind::kSet);
-  combine_in_order(keys, operation, *sets, [&result](const PlacedMember& member) {
+  combine_in_order(operation, *sets, SetResult::kStored, [&](const PlacedMember& member) {
     result.add_placed_later(member, {});
-    return true;
+    return !keys.failed();
   });
+  if (keys.failed()) return;
   result.flush();
   const Keyspace::Old old = keys.open_header(args[1]);
   if (result.count() > 0) {
@@ -241,10 +250,11 @@ void sintercard(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr SetOperation kOperation = SetOperation::kIntersection;
   const std::optional<InterCard> call = parse_sintercard(args, reply);
   if (!call) return;
-  std::optional<Sets> sets = find_sets(keys, call->keys, kOperation, reply);
+  std::optional<CombinedSets> sets = find_sets(keys, call->keys, kOperation, reply);
   if (!sets) return;
   uint64_t members = 0;
-  combine(keys, kOperation, *sets, [&](const PlacedMember&) { return ++members != call->limit; });
+  combine(kOperation, *sets, SetResult::kReplied,
+          [&](const PlacedMember&) { return ++members != call->limit; });
   reply.integer(static_cast<int64_t>(members));
 }
 

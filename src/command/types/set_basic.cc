@@ -117,22 +117,16 @@ void spop(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SetEdit> set = open_set(keys, args[1], reply);
   if (!set) return;
   BulkChange change(keys, 1, args[1].size());
-  PackedStrings popped;
-  uint64_t reply_bytes = 0;
-  set->members().sample(std::min(*count, keys.size_limits().popped_max),
-                        [&](std::string_view member, std::string_view) {
-                          reply_bytes += member.size() + kMemberReplyBytes;
-                          popped.add(member);
-                          return change.count(member);
-                        });
-  if (!change.allowed(reply) || !may_return(keys, reply_bytes, reply)) return;
+  const SetEdit::Chosen chosen =
+      set->choose(std::min(*count, keys.size_limits().popped_max), change);
+  const uint64_t reply_bytes = chosen.bytes + chosen.count * kMemberReplyBytes;
+  if (!change.allowed(reply) || !may_return(keys, reply_bytes, reply, chosen.count)) return;
   if (args.size() > 2) {
-    reply.set(popped.count());
-  } else if (popped.count() == 0) {
+    reply.set(chosen.count);
+  } else if (chosen.count == 0) {
     reply.null();
   }
-  for (PackedReader reader = popped.reader(); !reader.done();) reply.bulk(reader.next());
-  set->pop(popped);
+  set->pop(chosen, [&reply](std::string_view member) { reply.bulk(member); });
   set->finish();
 }
 

@@ -5,6 +5,7 @@
 #include "command/strings/string_access.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
+#include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {
 
@@ -24,11 +25,22 @@ SortPattern::SortPattern(std::string_view text) : is_element_(text == "#") {
 }
 
 StringValue SortPattern::find(Keyspace& keys, std::string_view element, std::string& buffer) const {
+  return look_up(keys, element, buffer, Keyspace::Miss::kTold);
+}
+
+StringValue SortPattern::find_again(Keyspace& keys, std::string_view element,
+                                    std::string& buffer) const {
+  const UnpaidReads unpaid(keys);
+  return look_up(keys, element, buffer, Keyspace::Miss::kQuiet);
+}
+
+StringValue SortPattern::look_up(Keyspace& keys, std::string_view element, std::string& buffer,
+                                 Keyspace::Miss miss) const {
   storage::View& view = keys.view();
   if (is_element_) return {view, Record{{}, element}};
   if (!is_variable_) return {view, std::nullopt};
   const std::string name = fmt::format("{}{}{}", before_, element, after_);
-  const std::optional<Record> record = keys.find_stored(qualify(keys.database(), name));
+  const std::optional<Record> record = keys.find_stored(qualify(keys.database(), name), miss);
   if (field_.empty()) {
     StringValue value(view, record && holds_string(*record) ? record : std::nullopt);
     pay_for_chunks(keys, value);

@@ -17,13 +17,17 @@ class SortPattern {
 
   // False: the pattern has no place for an element, so there is never a value.
   bool is_variable() const { return is_variable_; }
-  // What "#" stands for.
   // The string at the key that the pattern becomes when the element replaces its first `*`, or a
   // field of the hash there ("user:*->name").
   // It is valid until the next use of `keys` or `buffer`.
   StringValue find(Keyspace& keys, std::string_view element, std::string& buffer) const;
+  // The same once more, which is no use of the key, and free for scripts.
+  StringValue find_again(Keyspace& keys, std::string_view element, std::string& buffer) const;
 
  private:
+  StringValue look_up(Keyspace& keys, std::string_view element, std::string& buffer,
+                      Keyspace::Miss miss) const;
+
   bool is_element_ = false;
   bool is_variable_ = false;
   std::string_view before_;  // the element

@@ -22,12 +22,11 @@ void bzpop(Keyspace& keys, Args args, ReplyWriter& reply) {
     std::optional<SortedSetEdit> set = open_sorted_set(keys, key, reply);
     if (!set) return;
     if (set->count() == 0) continue;
-    const auto popped = pop_elements(keys, key, *set, kEnd, 1, reply);
-    if (!popped) return;
-    reply.array(3);
-    reply.bulk(shown_key(key));
-    if (popped->count() > 0) write_scored(popped->at(0), reply);
-    return;
+    const auto begin_reply = [&](uint64_t) {
+      reply.array(3);
+      reply.bulk(shown_key(key));
+    };
+    return pop_elements(keys, *set, {.key = key, .end = kEnd}, begin_reply, reply);
   }
   reply.null_array();
 }

@@ -2,51 +2,23 @@
 
 #include <algorithm>
 #include <cmath>
-#include <deque>
 #include <limits>
-#include <unordered_map>
+#include <utility>
+#include <vector>
 
-#include "base/string_hash.h"
 #include "command/types/zset_common.h"
 #include "state/collection/merge.h"
 #include "state/collection/sort_key.h"
 
 namespace kvorum::command {
 
-using storage::Record;
-
 namespace {
 
-// A sorted set, or a set, whose members all have the score 1.
-class ScoredSource {
- public:
-  explicit ScoredSource(Elements& elements) : elements_(&elements) {}
-
-  void set_weight(double weight) { weight_ = weight; }
-  void ignore_scores() { ignores_scores_ = true; }
-  uint64_t count() const { return elements_->count(); }
-  // These give weighted scores, which may not be numbers.
-  std::optional<double> find(const PlacedMember& member) const {
-    const std::optional<std::string_view> value = elements_->find_placed(member);
-    return value ? std::optional(weighted(*value)) : std::nullopt;
-  }
-  template <class Visit>
-  void for_each(const Visit& visit) const {
-    elements_->for_each_placed([&](const PlacedMember& member, std::string_view value) {
-      return visit(member, weighted(value));
-    });
-  }
-  double weighted(std::string_view value) const {
-    return weight_ * (value.empty() || ignores_scores_ ? 1 : score_of(value));
-  }
-  Elements* elements() const { return elements_; }
-
- private:
-  Elements* elements_;
-  double weight_ = 1;
-  bool ignores_scores_ = false;
+// The keys of a call, in the order in which their scores are combined.
+struct ScoredSource {
+  uint32_t set = 0;  // its number in the CombinedSets
+  double weight = 1;
 };
-
 using ScoredSources = std::vector<ScoredSource>;
 
 double number_or_zero(double score) {
@@ -64,55 +36,6 @@ double aggregate_min(double score, double next) {
 }
 double aggregate_max(double score, double next) {
   return next > score ? next : score;
-}
-
-std::vector<Elements*> elements_of_sources(const ScoredSources& sources) {
-  std::vector<Elements*> elements;
-  elements.reserve(sources.size());
-  for (const ScoredSource& source : sources) elements.push_back(source.elements());
-  return elements;
-}
-
-void visit_union(const ScoredSources& sources, Aggregate aggregate, const SortedSet::Visit& visit) {
-  const auto score_in = [&sources](const Occurrence& found) {
-    return number_or_zero(sources[found.source].weighted(found.value));
-  };
-  for_each_merged(elements_of_sources(sources),
-                  [&](const PlacedMember& member, std::span<const Occurrence> found) {
-                    double score = score_in(found.front());
-                    for (const Occurrence& next : found.subspan(1))
-                      score = aggregate(score, score_in(next));
-                    return visit(member.name, score);
-                  });
-}
-
-void visit_intersection(const ScoredSources& sources, Aggregate aggregate,
-                        const SortedSet::Visit& visit) {
-  sources[0].for_each([&](const PlacedMember& member, double first) {
-    double score = number_or_zero(first);
-    for (size_t i = 1; i < sources.size(); ++i) {
-      const std::optional<double> next = sources[i].find(member);
-      if (!next) return true;
-      score = aggregate(score, *next);
-    }
-    return visit(member.name, score);
-  });
-}
-
-void visit_difference(const ScoredSources& sources, const SortedSet::Visit& visit) {
-  const std::vector<Elements*> elements = elements_of_sources(sources);
-  if (is_merging_faster(elements)) {
-    return for_each_merged(elements, [&](const PlacedMember& member,
-                                         std::span<const Occurrence> found) {
-      return found.back().source != 0 || visit(member.name, sources[0].weighted(found[0].value));
-    });
-  }
-  sources[0].for_each([&](const PlacedMember& member, double score) {
-    const bool elsewhere =
-        std::any_of(sources.begin() + 1, sources.end(),
-                    [&](const ScoredSource& other) { return other.find(member).has_value(); });
-    return elsewhere || visit(member.name, score);
-  });
 }
 
 enum class Combine : uint8_t { kUnion, kInter, kDiff };
@@ -153,7 +76,7 @@ bool parse_weights(Args weights, ScoredSources& sources, ReplyWriter& reply) {
   for (size_t i = 0; i < sources.size(); ++i) {
     const auto weight = parse_double(weights[i], reply, "ERR weight value is not a float");
     if (!weight) return false;
-    sources[i].set_weight(*weight);
+    sources[i].weight = *weight;
   }
   return true;
 }
@@ -208,16 +131,6 @@ std::optional<CombineOptions> parse_combine_options(Args options, const CombineD
   return parsed;
 }
 
-// About how many elements it reads to combine the sources.
-uint64_t elements_to_read(const ScoredSources& sources, Combine operation) {
-  if (operation != Combine::kUnion) {
-    return sources[0].count() * (1 + kReadsPerLookup * (sources.size() - 1));
-  }
-  uint64_t elements = 0;
-  for (const ScoredSource& source : sources) elements += source.count();
-  return elements;
-}
-
 // The sources of one call, and how they are combined.
 class Combination {
  public:
@@ -226,38 +139,48 @@ class Combination {
                                           ReplyWriter& reply) {
     const std::optional<Args> names = parse_combined_keys(args, dialect, reply);
     if (!names) return std::nullopt;
-    std::optional<Combination> parsed(std::in_place, dialect);
+    std::optional<Combination> parsed(std::in_place, keys, *names, dialect);
     if (!parsed->load(keys, *names, reply)) return std::nullopt;
     const auto options =
         parse_combine_options(args.subspan(dialect.count_at + 1 + names->size()), dialect,
                               keys.feature_level(), parsed->sources_, reply);
     if (!options) return std::nullopt;
     parsed->options_ = *options;
-    if (options->counts) std::ranges::for_each(parsed->sources_, &ScoredSource::ignore_scores);
     // As in Redis, the smallest comes first. Sums of scores may depend on this order.
     if (dialect.operation != Combine::kDiff) {
-      std::ranges::stable_sort(parsed->sources_, {}, &ScoredSource::count);
+      std::ranges::stable_sort(parsed->sources_, {}, [&parsed](const ScoredSource& source) {
+        return parsed->sets_.count(source.set);
+      });
     }
     return parsed;
   }
-  explicit Combination(const CombineDialect& dialect) : operation_(dialect.operation) {
-    stores_ = dialect.count_at > 1;
-  }
+  Combination(Keyspace& keys, Args names, const CombineDialect& dialect)
+      : operation_(dialect.operation),
+        stores_(dialect.count_at > 1),
+        sets_(keys, names, Elements::Kind::kHash) {}
 
   bool with_scores() const { return options_.with_scores; }
-  uint64_t elements_to_read() const { return command::elements_to_read(sources_, operation_); }
+  // About how many elements for_each() reads.
+  uint64_t elements_to_read() const {
+    if (operation_ != Combine::kUnion) {
+      return sets_.count(sources_[0].set) * (1 + kReadsPerLookup * (sources_.size() - 1));
+    }
+    uint64_t elements = 0;
+    for (const ScoredSource& source : sources_) elements += sets_.count(source.set);
+    return elements;
+  }
   // The result, in no particular order.
-  void for_each(const SortedSet::Visit& visit) const {
+  void for_each(const SortedSet::Visit& visit) {
     switch (operation_) {
       case Combine::kUnion:
-        return visit_union(sources_, options_.aggregate, visit);
+        return visit_union(visit);
       case Combine::kInter:
-        return visit_intersection(sources_, options_.aggregate, visit);
+        return visit_intersection(visit);
       case Combine::kDiff:
-        return visit_difference(sources_, visit);
+        return visit_difference(visit);
     }
   }
-  uint64_t count() const {
+  uint64_t count() {
     uint64_t count = 0;
     for_each([&](std::string_view, double) { return ++count < options_.limit; });
     return count;
@@ -266,25 +189,83 @@ class Combination {
  private:
   // A client may repeat a name millions of times, so each key is loaded once.
   bool load(Keyspace& keys, Args names, ReplyWriter& reply) {
-    std::unordered_map<std::string_view, Elements*, StringHash> loaded;
-    for (std::string_view name : names) {
-      Elements*& elements = loaded[name];
-      if (elements == nullptr) {
-        const auto record =
-            stores_ ? keys.open_stored(name, Keyspace::Miss::kTold) : keys.find_stored(name);
-        const bool is_set = record && record->header.type == ValueType::kSet;
-        if (!is_set && !check_type(record, ValueType::kZset, reply)) return false;
-        elements = &elements_.emplace_back(keys, record ? record->value : std::string_view());
-        elements->own();
+    const std::vector<uint32_t> first = first_positions(names);
+    sources_.resize(names.size());
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (first[i] != i) {
+        sources_[i].set = sources_[first[i]].set;
+        sets_.repeat(sources_[i].set);
+        continue;
       }
-      sources_.emplace_back(*elements);
+      const auto record =
+          stores_ ? keys.open_stored(names[i], Keyspace::Miss::kTold) : keys.find_stored(names[i]);
+      const bool is_set = record && record->header.type == ValueType::kSet;
+      if (!is_set && !check_type(record, ValueType::kZset, reply)) return false;
+      sources_[i].set = sets_.add(i, record);
     }
     return true;
   }
 
+  // The result may not be a number.
+  double weighted(size_t source, double score) const {
+    return sources_[source].weight * (options_.counts ? 1 : score);
+  }
+
+  void visit_union(const SortedSet::Visit& visit) {
+    // The sources of each set form a chain.
+    constexpr uint32_t kEnd = UINT32_MAX;
+    std::vector<uint32_t> first_source(sets_.size(), kEnd);
+    std::vector<uint32_t> next_source(sources_.size());
+    for (auto i = static_cast<uint32_t>(sources_.size()); i-- > 0;) {
+      next_source[i] = std::exchange(first_source[sources_[i].set], i);
+    }
+    std::vector<std::pair<uint32_t, double>> scores;
+    for_each_merged(sets_, [&](const PlacedMember& member, std::span<const Occurrence> found) {
+      scores.clear();
+      for (const Occurrence& each : found) {
+        for (uint32_t i = first_source[each.set]; i != kEnd; i = next_source[i]) {
+          scores.emplace_back(i, number_or_zero(weighted(i, each.score)));
+        }
+      }
+      if (!std::ranges::is_sorted(scores)) std::ranges::sort(scores);
+      double score = scores[0].second;
+      for (size_t i = 1; i < scores.size(); ++i)
+        score = options_.aggregate(score, scores[i].second);
+      return visit(member.name, score);
+    });
+  }
+
+  void visit_intersection(const SortedSet::Visit& visit) {
+    sets_.for_each(sources_[0].set, [&](const PlacedMember& member, double first) {
+      double score = number_or_zero(weighted(0, first));
+      for (size_t i = 1; i < sources_.size(); ++i) {
+        const std::optional<double> next = sets_.find(sources_[i].set, member);
+        if (!next) return true;
+        score = options_.aggregate(score, weighted(i, *next));
+      }
+      return visit(member.name, score);
+    });
+  }
+
+  void visit_difference(const SortedSet::Visit& visit) {
+    if (is_merging_faster(sets_)) {
+      return for_each_merged(
+          sets_, [&](const PlacedMember& member, std::span<const Occurrence> found) {
+            const bool elsewhere = found.size() > 1 || found[0].set != 0 || sets_.mentions(0) > 1;
+            return elsewhere || visit(member.name, found[0].score);
+          });
+    }
+    sets_.for_each(0, [&](const PlacedMember& member, double score) {
+      const bool elsewhere = std::any_of(
+          sources_.begin() + 1, sources_.end(),
+          [&](const ScoredSource& other) { return sets_.find(other.set, member).has_value(); });
+      return elsewhere || visit(member.name, score);
+    });
+  }
+
   const Combine operation_;
-  bool stores_ = false;
-  std::deque<Elements> elements_;  // a deque, because elements must not be moved
+  const bool stores_;
+  CombinedSets sets_;
   ScoredSources sources_;
   CombineOptions options_;
 };
@@ -297,17 +278,22 @@ constexpr CombineDialect kZUnionStore{"zunionstore", Combine::kUnion, 2};
 constexpr CombineDialect kZInterStore{"zinterstore", Combine::kInter, 2};
 constexpr CombineDialect kZDiffStore{"zdiffstore", Combine::kDiff, 2};
 
-void write_in_order(const Combination& call, ReplyWriter& reply) {
+void write_in_order(Combination& call, ReplyWriter& reply) {
   struct Scored {
     double score;
     size_t at;
   };
   PackedStrings members;
   std::vector<Scored> result;
+  // The reply has at least these bytes.
+  constexpr size_t kFrameBytes = 6;
+  size_t bytes = 0;
   call.for_each([&](std::string_view member, double score) {
-    result.push_back({score, members.add(member)});
-    return true;
+    bytes += member.size() + kFrameBytes;
+    if (bytes <= reply.room()) result.push_back({score, members.add(member)});
+    return bytes <= reply.room();
   });
+  if (bytes > reply.room()) return reply.leave_out();
   std::sort(result.begin(), result.end(), [&members](const Scored& a, const Scored& b) {
     return a.score != b.score ? a.score < b.score : members.at(a.at) < members.at(b.at);
   });
@@ -320,7 +306,7 @@ void write_in_order(const Combination& call, ReplyWriter& reply) {
 
 template <const CombineDialect& kDialect>
 void read_combined(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Combination> call = Combination::parse(keys, args, kDialect, reply);
+  std::optional<Combination> call = Combination::parse(keys, args, kDialect, reply);
   if (!call || !spend_elements(keys, call->elements_to_read(), reply)) return;
   if (kDialect.only_count) return reply.integer(static_cast<int64_t>(call->count()));
   write_in_order(*call, reply);
@@ -334,7 +320,7 @@ bool check_combined(Args args, ReplyWriter& reply) {
 
 template <const CombineDialect& kDialect, const EventKind& kEvent>
 void store_combined(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<Combination> call = Combination::parse(keys, args, kDialect, reply);
+  std::optional<Combination> call = Combination::parse(keys, args, kDialect, reply);
   if (!call) return;
   constexpr uint64_t kReadsPerElement = 6;  // combining and sorting them takes longer than reading
   BulkChange change(keys, kSortedElementRows, kSortedElementBytes);

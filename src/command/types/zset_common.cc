@@ -51,10 +51,11 @@ void store_elements(Keyspace& keys, std::string_view key, const ElementSource& e
     if (!change.allowed(reply)) return;
   }
   SortedSet set(keys, {});
-  elements([&set](std::string_view member, double score) {
+  elements([&](std::string_view member, double score) {
     set.fill(member, score);
-    return true;
+    return !keys.failed();
   });
+  if (keys.failed()) return;
   set.finish_filling();
   const Keyspace::Old old = keys.open_header(key);
   if (set.count() > 0) {
@@ -63,11 +64,6 @@ void store_elements(Keyspace& keys, std::string_view key, const ElementSource& e
     keys.remove(key, *old, events::kDel);
   }
   reply.integer(static_cast<int64_t>(set.count()));
-}
-
-void write_scored(std::string_view sort_key, ReplyWriter& reply) {
-  reply.bulk(sort_key.substr(kScoreBytes));
-  reply.real(score_of(sort_key));
 }
 
 ElementArray::ElementArray(ReplyWriter& reply, bool with_scores)

@@ -43,12 +43,16 @@ void store_elements(Keyspace& keys, std::string_view key, const ElementSource& e
 
 enum class ZPopEnd : uint8_t { kMin, kMax };
 // Removes up to `count` elements with the lowest or highest scores, within the SizeLimits, and
-// returns their sort keys. The reply has room for the key and for them. nullopt: an error reply was
-// written.
-std::optional<PackedStrings> pop_elements(Keyspace& keys, std::string_view key, SortedSetEdit& set,
-                                          ZPopEnd end, uint64_t count, ReplyWriter& reply);
-// Writes the member and the score of a sort key.
-void write_scored(std::string_view sort_key, ReplyWriter& reply);
+// replies with them and their scores. `begin_reply` writes what precedes so many elements; there is
+// room for the key. With `pairs`, each element is an array of its own.
+struct ZPop {
+  std::string_view key;
+  ZPopEnd end = ZPopEnd::kMin;
+  uint64_t count = 1;
+  bool pairs = false;
+};
+void pop_elements(Keyspace& keys, SortedSetEdit& set, const ZPop& pop,
+                  const FunctionRef<void(uint64_t elements)>& begin_reply, ReplyWriter& reply);
 
 // For the command that executes it once it need not wait any longer.
 void zmpop(Keyspace& keys, Args args, ReplyWriter& reply);

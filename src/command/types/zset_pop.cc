@@ -5,42 +5,40 @@
 
 namespace kvorum::command {
 
-std::optional<PackedStrings> pop_elements(Keyspace& keys, std::string_view key, SortedSetEdit& set,
-                                          ZPopEnd end, uint64_t count, ReplyWriter& reply) {
+void pop_elements(Keyspace& keys, SortedSetEdit& set, const ZPop& pop,
+                  const FunctionRef<void(uint64_t elements)>& begin_reply, ReplyWriter& reply) {
   // What the reply contains besides the members.
   constexpr uint64_t kScoreBytesMax = 64;
   const SizeLimits limits = keys.size_limits();
-  const bool max = end == ZPopEnd::kMax;
-  BulkChange change(keys, kSortedElementRows, kSortedElementBytes + key.size());
-  PackedStrings popped;
-  uint64_t reply_bytes = key.size();
+  const bool max = pop.end == ZPopEnd::kMax;
+  BulkChange change(keys, kSortedElementRows, kSortedElementBytes + pop.key.size());
+  SortedRun popped(max);
+  uint64_t reply_bytes = pop.key.size();
   bool too_many = false;
-  set.for_each({.reverse = max, .limit = std::min(count, limits.popped_max)},
+  set.for_each({.reverse = max, .limit = std::min(pop.count, limits.popped_max)},
                [&](std::string_view member, double score) {
                  too_many = !change.count(member) && popped.count() > 0;
                  if (too_many) return false;
-                 popped.add(Joined(sort_key(score), member));
+                 popped.add(member, score);
                  reply_bytes += member.size() + kScoreBytesMax;
                  return true;
                });
-  if (popped.count() == 0) return popped;
-  if (too_many && !limits.pops_fewer_than_bulk && !change.allowed(reply)) return std::nullopt;
-  if (!may_return(keys, reply_bytes, reply)) return std::nullopt;
-  set.remove(popped, max ? events::kZPopMax : events::kZPopMin);
+  if (popped.count() == 0) return begin_reply(0);
+  if (too_many && !limits.pops_fewer_than_bulk && !change.allowed(reply)) return;
+  if (!may_return(keys, reply_bytes, reply, popped.count())) return;
+  begin_reply(popped.count());
+  // The reply grows with the removal, so it ends early if the write is stopped.
+  set.remove(popped, max ? events::kZPopMax : events::kZPopMin, [&](std::string_view sort_key) {
+    if (reply.incomplete()) return false;
+    if (pop.pairs) reply.array(2);
+    reply.bulk(sort_key.substr(kScoreBytes));
+    reply.real(score_of(sort_key));
+    return true;
+  });
   set.finish();
-  return popped;
 }
 
 namespace {
-
-// `pairs`: each element is an array of its own.
-void write_popped(const PackedStrings& popped, bool pairs, ReplyWriter& reply) {
-  reply.array(pairs ? popped.count() : 2 * popped.count());
-  for (PackedReader reader = popped.reader(); !reader.done();) {
-    if (pairs) reply.array(2);
-    write_scored(reader.next(), reply);
-  }
-}
 
 // A count of at least `min`. nullopt: the error was written.
 std::optional<uint64_t> parse_zpop_count(std::string_view text, int64_t min, std::string_view error,
@@ -70,10 +68,9 @@ void zpop(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!count) return;
   std::optional<SortedSetEdit> set = open_sorted_set(keys, args[1], reply);
   if (!set) return;
-  const auto popped = pop_elements(keys, args[1], *set, kEnd, *count, reply);
-  if (!popped) return;
   const bool pairs = args.size() == 3 && reply.protocol() == resp::Protocol::kResp3;
-  write_popped(*popped, pairs, reply);
+  const auto begin_reply = [&](uint64_t elements) { reply.array(pairs ? elements : 2 * elements); };
+  pop_elements(keys, *set, {args[1], kEnd, *count, pairs}, begin_reply, reply);
 }
 
 std::optional<HandledValue> handled_by_zpop(Args args) {
@@ -123,11 +120,12 @@ void zmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
     std::optional<SortedSetEdit> set = open_sorted_set(keys, key, reply);
     if (!set) return;
     if (set->count() == 0) continue;
-    const auto popped = pop_elements(keys, key, *set, call->end, call->count, reply);
-    if (!popped) return;
-    reply.array(2);
-    reply.bulk(shown_key(key));
-    return write_popped(*popped, true, reply);
+    const auto begin_reply = [&](uint64_t elements) {
+      reply.array(2);
+      reply.bulk(shown_key(key));
+      reply.array(elements);
+    };
+    return pop_elements(keys, *set, {key, call->end, call->count, true}, begin_reply, reply);
   }
   reply.null_array();
 }

@@ -69,8 +69,22 @@ Status AuditFile::follow_path() {
   return open();
 }
 
+// Records that wait are lost at a stop, and a full disk is when operators act. So they may take a
+// little of what is kept for writes, too little to stop those.
+Status AuditFile::claim_room(uint64_t bytes) {
+  if (lseek(fd_.get(), 0, SEEK_CUR) < 0) return ok();  // a pipe takes no room
+  const Status fits = room_->check(path_, bytes);
+  const DiskSpace disk = fits ? DiskSpace() : disk_space(path_.c_str()).value_or(DiskSpace());
+  if (!fits && (borrowed_bytes_ + bytes > disk.unit() / 8 || disk.free < disk.floor() + bytes)) {
+    return fail("audit.file: {}", fits.error().message);
+  }
+  borrowed_bytes_ = fits ? 0 : borrowed_bytes_ + bytes;
+  return ok();
+}
+
 Status AuditFile::append(std::string_view& lines) {
   if (Status s = follow_path(); !s) return s;
+  if (Status s = claim_room(lines.size()); !s) return s;
   while (!lines.empty()) {
     const ssize_t written =
         write(fd_.get(), lines.data() + begun_bytes_, lines.size() - begun_bytes_);

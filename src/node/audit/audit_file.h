@@ -2,10 +2,12 @@
 // removed. Its calls may block. One thread at a time.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "base/disk.h"
 #include "base/result.h"
 #include "net/fd.h"
 
@@ -13,7 +15,8 @@ namespace kvorum::server {
 
 class AuditFile {
  public:
-  explicit AuditFile(std::string path) : path_(std::move(path)) {}
+  AuditFile(std::string path, std::shared_ptr<const SpareRoom> room)
+      : path_(std::move(path)), room_(std::move(room)) {}
 
   // Opens the file, removes half a line that a crash has left, and returns the last lines.
   Result<std::string> recover();
@@ -25,10 +28,13 @@ class AuditFile {
   Status open();
   Status follow_path();
   bool cut_off(size_t bytes);
+  Status claim_room(uint64_t bytes);
   Status failure(std::string_view action) const;
 
   const std::string path_;
+  const std::shared_ptr<const SpareRoom> room_;
   net::Fd fd_;
+  uint64_t borrowed_bytes_ = 0;
   size_t begun_bytes_ = 0;  // of the next line, which are written already
   bool unsynced_ = false;
   Status earlier_sync_;  // of a file that was rotated; sync() reports it

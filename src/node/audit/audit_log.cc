@@ -14,8 +14,8 @@ Result<std::unique_ptr<AuditLog>> AuditLog::open(const Config::Audit& options,
                                                  const DataFolder& folder, NodeServices& node) {
   const storage::AppliedState state = node.store.applied_state();
   const command::AuditPosition stored{state.applied.index.value(), state.items_done};
-  auto writer =
-      std::make_shared<AuditWriter>(options, folder.path() + "/audit-position", folder.cluster());
+  auto writer = std::make_shared<AuditWriter>(options, folder.path() + "/audit-position",
+                                              folder.cluster(), node.state.spare_room);
   const Result<command::AuditPosition> recorded = writer->open(stored);
   if (!recorded) return tl::unexpected(recorded.error());
   node.audits_keys = !options.prefixes.empty();

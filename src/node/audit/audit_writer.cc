@@ -33,8 +33,8 @@ std::string audit_position_text(std::string_view cluster, AuditPosition position
 }  // namespace
 
 AuditWriter::AuditWriter(const Config::Audit& options, std::string position_path,
-                         std::string cluster)
-    : file_(options.file),
+                         std::string cluster, std::shared_ptr<const SpareRoom> room)
+    : file_(options.file, std::move(room)),
       position_path_(std::move(position_path)),
       cluster_(std::move(cluster)),
       queue_(options.queue_bytes) {}

@@ -16,7 +16,8 @@ namespace kvorum::server {
 
 class AuditWriter {
  public:
-  AuditWriter(const Config::Audit& options, std::string position_path, std::string cluster);
+  AuditWriter(const Config::Audit& options, std::string position_path, std::string cluster,
+              std::shared_ptr<const SpareRoom> room);
 
   // Returns up to where earlier runs have recorded. `stored` is the position of the store.
   Result<command::AuditPosition> open(command::AuditPosition stored);

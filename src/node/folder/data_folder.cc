@@ -18,6 +18,7 @@
 #include "base/checked_lines.h"
 #include "base/crc32c.h"
 #include "base/damage.h"
+#include "base/disk.h"
 #include "base/file_memory.h"
 #include "base/lasting_memory.h"
 #include "base/parse_number.h"
@@ -182,6 +183,9 @@ Result<DataFolder> DataFolder::lock(const std::string& path) {
   DataFolder folder(path, std::move(*lock));
   for (const std::string& each : {path, folder.store_path()}) remove_file_memory_leftovers(each);
   let_memory_overflow_into(path);
+  for (const std::string& each : {path, folder.store_path(), folder.wal_path()}) {
+    overwrite_in_place(net::Fd(::open(each.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)).get());
+  }
   return folder;
 }
 

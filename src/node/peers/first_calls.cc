@@ -21,15 +21,14 @@ constexpr std::chrono::milliseconds kRemoteCallWithin{2000};
 // The member is known to exist, and may be busy.
 constexpr std::chrono::milliseconds kMarkedCallWithin{10'000};
 
-bool is_loopback_host(std::string_view host) {
-  if (host.starts_with('-')) host.remove_prefix(1);
-  return host.starts_with("127.") || host == "::1" || host == "[::1]" || host == "localhost";
+bool binds_loopback(std::string_view host) {
+  return net::is_loopback_host(host.substr(host.starts_with('-') ? 1 : 0));
 }
 
 // 0 for the address of another machine.
 uint16_t loopback_port_of(std::string_view text) {
   const Result<net::Address> address = net::parse_address(text);
-  return address && is_loopback_host(address->host) ? address->port : 0;
+  return address && net::is_loopback_host(address->host) ? address->port : 0;
 }
 
 // The socket never listens, so nobody can connect to it. The error is an errno.
@@ -51,7 +50,7 @@ void FirstCalls::await(const Config& config, std::string_view address) {
   const tl::expected<net::Fd, int> mark = mark_port(port);
   if (port != 0 && !mark && mark.error() == EADDRINUSE) {
     until_.store(SystemClock().monotonic() + kMarkedCallWithin);
-  } else if (port == 0 || !std::ranges::all_of(config.server.bind, is_loopback_host)) {
+  } else if (port == 0 || !std::ranges::all_of(config.server.bind, binds_loopback)) {
     until_.store(SystemClock().monotonic() + kRemoteCallWithin);
   }
 }

@@ -25,7 +25,7 @@ class UnstoredLog final : public storage::Wal {
     return storage::AppendOutcome::kWritten;
   }
   bool begin_sync() override { return false; }
-  Status sync() override { return ok(); }
+  Result<storage::AppendOutcome> sync() override { return storage::AppendOutcome::kWritten; }
   Status compact(raft::Index) override { return ok(); }
   Status reset(raft::EntryId, const raft::HardState&) override { return ok(); }
   uint64_t bytes() const override { return 0; }

@@ -13,10 +13,10 @@
 #include "command/executor.h"
 #include "command/parse.h"
 #include "command/plain_keys.h"
-#include "command/space_guard.h"
 #include "replica/entry_execution.h"
 #include "state/collection/stored.h"
 #include "state/key_store.h"
+#include "state/meter.h"
 #include "storage/salvage/guarded_store.h"
 
 namespace kvorum::server {

@@ -83,7 +83,7 @@ void SpaceReports::publish_lacking() {
   for (const auto& [node, report] : reports_) {
     if (report.lacking > 0 && (least == 0 || report.lacking < least)) least = report.lacking;
   }
-  state_.space.set_lacking_elsewhere(least);
+  state_.disk_lacking_elsewhere.store(least);
 }
 
 void SpaceReports::tick() {

@@ -29,6 +29,8 @@ constexpr std::string_view kTooLong =
 constexpr uint64_t kRefusedPauseTicks = 2;
 // With more than this unsent, the link to the leader may drop a large batch.
 constexpr size_t kForwardedBytesMax = 8 << 20;
+// The disk's reserve has room for this.
+constexpr uint64_t kAlwaysLoggedBytes = 256 << 10;
 
 }  // namespace
 
@@ -136,7 +138,26 @@ void Writes::refused_by(raft::NodeId from, const peer::BatchRefused& refused) {
 }
 
 bool Writes::may_propose(const std::string& data) {
-  return admit_batch(core_, data, time_.now()) && core_.may_propose(data.size());
+  return admit_batch(core_, data, time_.now()) && core_.may_propose(data.size()) &&
+         !waits_for_disk(data.size());
+}
+
+// Each batch was admitted by itself, but a log that cannot take them together would be blocked. So
+// a batch waits for those before it. On a low disk it also waits for the checkpoint that removes
+// them from the log. If the disk is too small even then, the leader hands over.
+bool Writes::waits_for_disk(uint64_t bytes) {
+  const uint64_t pending = core_.pending_bytes();
+  if (pending > 0 && ticks_.now() < drains_until_tick_) return true;
+  if (pending + bytes <= kAlwaysLoggedBytes) return false;
+  const uint64_t free = state_.disk_free_bytes.load() + state_.reserve_bytes.load();
+  if (pending + bytes <= free / 4) return false;
+  if (pending > 0) {
+    // Hold back shorter batches too, or they could starve this one.
+    drains_until_tick_ = ticks_.now() + kRefusedPauseTicks;
+    return true;
+  }
+  const uint64_t needed = bytes + bytes / 8;
+  return state_.short_of_disk() && needed > free && needed <= free + state_.wal_bytes.load();
 }
 
 void Writes::propose(std::string data, const command::BatchIdentity& identity) {
@@ -177,7 +198,7 @@ void Writes::tick() {
   if (pending_batches_.empty()) return;
   pending_batches_.lose_overdue(now(), ticks_.of(options_.resend));
   const auto room = core_.may_propose(raft::kEntryDataBytesMax);
-  const bool busy = !room && room.error() == raft::ProposeError::kBusy;
+  const bool busy = room ? state_.short_of_disk() : room.error() == raft::ProposeError::kBusy;
   pending_batches_.expire(
       large_.patient_tick(),
       [&](const BatchOrigin& origin) { refuse(origin, busy ? kBusy : kNoLeaderToWrite); },

@@ -17,6 +17,7 @@
 #include "replica/consensus/large_work.h"
 #include "replica/consensus/pending_batches.h"
 #include "replica/consensus/ticks.h"
+#include "replica/node_state.h"
 #include "replica/peer_gateway.h"
 #include "replica/stage_messages.h"
 
@@ -34,10 +35,11 @@ class Writes {
   };
 
   Writes(raft::Core& core, uint64_t incarnation, const RaftStageOptions& options,
-         const Ticks& ticks, const LargeWork& large, const ClusterTime& time,
-         ClientGateway& clients, PeerGateway& peers)
+         const NodeState& state, const Ticks& ticks, const LargeWork& large,
+         const ClusterTime& time, ClientGateway& clients, PeerGateway& peers)
       : core_(core),
         options_(options),
+        state_(state),
         ticks_(ticks),
         large_(large),
         time_(time),
@@ -84,11 +86,13 @@ class Writes {
   bool send_batch(const std::string& data, const PendingBatches::Copy& copy);
   bool take_forwarded(const command::BatchIdentity& identity, std::string data);
   bool may_propose(const std::string& data);
+  bool waits_for_disk(uint64_t bytes);
   // Only after may_propose().
   void propose(std::string data, const command::BatchIdentity& identity);
 
   raft::Core& core_;
   const RaftStageOptions& options_;
+  const NodeState& state_;
   const Ticks& ticks_;
   const LargeWork& large_;
   const ClusterTime& time_;
@@ -101,6 +105,7 @@ class Writes {
   raft::Index users_changed_at_;  // the newest such entry that this node has proposed in its term
   uint64_t applier_seen_tick_ =
       0;  // patient: when it last finished an entry, or nobody waited for it
+  uint64_t drains_until_tick_ = 0;  // set when a batch waits for the disk
   uint64_t paused_until_tick_ = 0;  // set when the leader refuses a batch
 };
 

@@ -54,7 +54,10 @@ Responder ClientContext::reply_later() {
   RequestQueue& queue = session_.requests;
   const uint64_t number = request_ != 0 ? request_ : queue.end();
   (request_ != 0 ? queue.at(number) : hold_up(session_)).state = OpenRequest::State::kElsewhere;
-  return {parts_.context.mailbox, {session_.reference(), number}, session_.protocol};
+  return {parts_.context.mailbox,
+          {session_.reference(), number},
+          session_.protocol,
+          reply_bytes_max(config())};
 }
 
 Responder ClientContext::reply_after_disk() {

@@ -1,5 +1,6 @@
 // ClientContext: gives a local command access to its connection, its loop and its node. The command
-// replies immediately through reply(), or later through reply_later().
+// replies immediately through reply(), or later through reply_later(). Both are limited to
+// reply_bytes_max().
 #pragma once
 
 #include <chrono>
@@ -11,6 +12,7 @@
 #include "command/executable.h"
 #include "command/spec.h"
 #include "server/client/scheduler/scheduler.h"
+#include "server/client_memory.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
@@ -23,26 +25,27 @@ using command::is_null_reply;
 // client has disconnected.
 class Responder {
  public:
-  Responder(LoopMailbox& loop, RequestId request, resp::Protocol protocol)
-      : loop_(&loop), request_(request), protocol_(protocol) {}
+  Responder(LoopMailbox& loop, RequestId request, resp::Protocol protocol, size_t bytes_max)
+      : loop_(&loop), request_(request), protocol_(protocol), bytes_max_(bytes_max) {}
 
   RequestId request() const { return request_; }
   resp::Protocol protocol() const { return protocol_; }
-  // `reply` must be complete, and in this protocol.
-  void complete(std::string reply) const { loop_->post_reply(request_, std::move(reply)); }
-  // Writes the reply with `write(ReplyWriter&)`.
+  size_t bytes_max() const { return bytes_max_; }
+  // Writes the reply with `write(ReplyWriter&)`. The client gets an error if it is too long.
   template <class Write>
   void reply(Write&& write) const {
     std::string text;
-    resp::ReplyWriter writer(text, protocol_);
+    resp::ReplyWriter writer(text, protocol_, bytes_max_);
     write(writer);
-    complete(std::move(text));
+    refuse_if_too_long(writer, 0);
+    loop_->post_reply(request_, std::move(text));
   }
 
  private:
   LoopMailbox* loop_;
   RequestId request_;
   resp::Protocol protocol_;
+  size_t bytes_max_;
 };
 
 // Adds the session's current command to its queue, as a request that is kElsewhere and a barrier.

@@ -1,7 +1,5 @@
-// Which writes a node passes on while disks are low. This only refuses early: the executor decides
-// by the cluster's budget (command/space_guard.h). As in Redis at its memory limit, commands that
-// add data are refused, and those that remove or rearrange it are not. Once the budget is used up,
-// short writes that may turn out to add nothing are left to the executor.
+// Which writes a node passes on while disks are low. This only refuses early, to keep room in the
+// log: whether a write fits is decided by what it does (state/meter.h).
 #pragma once
 
 #include <cstdint>
@@ -9,12 +7,10 @@
 
 #include "command/spec.h"
 #include "replica/node_state.h"
-#include "server/session/transaction_state.h"
-#include "state/script_context.h"
 
 namespace kvorum::server {
 
-// Whether the disk has more room than the log needs for plain removals.
+// Whether the disk has more room than the log needs for removals.
 bool has_room_to_log(const replica::NodeState& state);
 
 // How many words a connection's writes under way may have while the disk is nearly full. Each may
@@ -22,21 +18,19 @@ bool has_room_to_log(const replica::NodeState& state);
 inline constexpr size_t kWordsWhileShortMax = 512;
 
 inline constexpr std::string_view kNoSpace =
-    "NOSPACE the disk is full: delete data or add space; until then, writes are refused";
+    "NOSPACE the disk has no room for this write, so nothing was done: delete data, send less at "
+    "once, or add space";
 
 // The error for NodeState::refuses_writes().
 inline std::string_view why_writes_are_refused(const replica::NodeState& state) {
-  return state.read_only.load() ? replica::kDamagedReadOnly : kNoSpace;
+  if (state.read_only.load()) return replica::kDamagedReadOnly;
+  if (!state.backups_fill_disk.load()) return kNoSpace;
+  return "NOSPACE backups have filled the disk: remove old ones from node.backup_dir, or add space";
 }
 
-// For a change to the users: whoever fills the disk can still be locked out.
-bool disk_admits_users(const replica::NodeState& state, uint64_t bytes);
-// For a command that is logged and runs no script. `queued`: it becomes part of a transaction.
-bool disk_admits(const replica::NodeState& state, const command::CommandSpec& spec,
-                 command::Args args, bool queued);
-bool disk_admits(const replica::NodeState& state, const QueuedTransaction& transaction);
-// For a script that was tried on a view, up to its first write.
-bool disk_admits(const replica::NodeState& state, const command::ScriptTrace& tried,
-                 command::Args args);
+// For a write with a request of this size. `denies_oom`: Redis would refuse it at its memory limit,
+// so it probably adds data.
+bool disk_admits(const replica::NodeState& state, uint64_t bytes, bool denies_oom);
+bool disk_admits(const replica::NodeState& state, command::Args args, bool denies_oom);
 
 }  // namespace kvorum::server

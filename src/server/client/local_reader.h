@@ -44,6 +44,13 @@ class LocalReader {
     }
     return false;
   }
+  // Calls `read(storage::View&)` with whatever NodeState::shared_version counts.
+  template <class Read>
+  void look_at_shared(const Read& read) {
+    do {
+      finish_turn();  // the version is published before the applied index
+    } while (!look([&read](const command::DataView& data) { read(data.rows()); }));
+  }
   FeatureLevel feature_level() const {
     return state_.feature_level.load(std::memory_order_relaxed);
   }

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "base/logger.h"
+#include "server/client/channel/bundle.h"
 #include "server/client/channel/channel.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/messages/message_exchange.h"
@@ -117,8 +119,15 @@ void LoopGroup::events_skipped() {
   for (auto& loop : loops_) loop->post(ClientLoop::EventsSkipped{});
 }
 
-void LoopGroup::published(std::string channel, std::string message, bool shard) {
-  messages_->post_from_script({channel, message, shard});
+void LoopGroup::published(std::vector<command::ScriptMessage> messages) {
+  std::string bundle;
+  for (command::ScriptMessage& each : messages) {
+    // Each is freed as soon as it is copied.
+    const command::ScriptMessage message = std::move(each);
+    append_message(bundle, {message.channel, message.text, message.shard});
+    if (bundle.size() >= kFullBundleBytes) messages_->post_from_script(std::exchange(bundle, {}));
+  }
+  if (!bundle.empty()) messages_->post_from_script(std::move(bundle));
 }
 
 void LoopGroup::from_peer(raft::NodeId from, peer::Message message) {

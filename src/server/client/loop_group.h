@@ -69,7 +69,7 @@ class LoopGroup final : public Loops {
   void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) override;
   void applied_moved(raft::Index index) override;
   void events_skipped() override;
-  void published(std::string channel, std::string message, bool shard) override;
+  void published(std::vector<command::ScriptMessage> messages) override;
   void slow(replica::SlowNote note) override;
 
  private:

@@ -56,6 +56,17 @@ void Monitors::show(uint32_t database, std::string_view from, const command::Com
       line->keys.push_back(qualified ? std::string(key) : command::qualify(database, key));
     }
   }
+  spread(line);
+}
+
+void Monitors::show_omitted(uint32_t database, uint64_t commands) {
+  const std::string text = fmt::format("... ({} more commands)", commands);
+  const std::string_view words[] = {text};
+  spread(std::make_shared<Line>(
+      Line{monitor_line(loop_.node.clock.wall_us(), database, "lua", words), {}}));
+}
+
+void Monitors::spread(const std::shared_ptr<const Line>& line) {
   if (loop_.loops.size() == 1) return send(*line);
   loop_.loops.post_to_each<Monitors>([line](Monitors& each) { each.send(*line); });
 }
@@ -69,7 +80,7 @@ void Monitors::send(const Line& line) {
                           : !std::ranges::all_of(line.keys, is_visible))
       return;
     viewer.connection->out().append(line.text);
-    output_.check(viewer);
+    output_.check_message(viewer);
   });
 }
 

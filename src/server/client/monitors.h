@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -25,12 +26,15 @@ class Monitors {
                        const std::vector<QueuedCommand>& commands);
   void show(uint32_t database, std::string_view from, const command::CommandSpec& spec,
             command::Args args);
+  // In place of so many commands of a script.
+  void show_omitted(uint32_t database, uint64_t commands);
 
  private:
   struct Line {
     std::string text;
     std::vector<std::string> keys;  // none if it may be about any key
   };
+  void spread(const std::shared_ptr<const Line>& line);
   void send(const Line& line);
 
   LoopContext& loop_;

@@ -30,7 +30,7 @@ void note_large(const LoopContext& loop, const Session& session, const command::
     note.args = replica::shortened(replica::redacted(spec, args));
   }
   note.address = session.info.address;
-  note.client_name = session.info.name;
+  note.client_name = replica::shortened_name(session.info.name);
   note.bytes = static_cast<int64_t>(bytes);
   note_slow(loop, std::move(note));
 }
@@ -43,7 +43,7 @@ void note_slow_writes(const LoopContext& loop, const WriteBatcher& writes,
     const Session* session = loop.sessions.find(target.slot, target.session_id);
     if (session != nullptr && !write.note.args.empty()) {
       write.note.address = session->info.address;
-      write.note.client_name = session->info.name;
+      write.note.client_name = replica::shortened_name(session->info.name);
     }
     note_slow(loop, std::move(write.note));
   }

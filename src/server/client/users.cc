@@ -89,15 +89,12 @@ void Users::refresh() {
   acl::StoredUsers stored;
   acl::SharedPassword password;
   command::Settings pending;
-  LocalReader& reader = parts_.reader;
-  do {
-    reader.finish_turn();  // the version is published before the applied index
-  } while (!reader.look([&](const command::DataView& view) {
-    stored = acl::read_users(view.rows());
-    password = acl::SharedPassword::read(view.rows());
-    pending = parts_.cluster.settings().pending(view.rows());
-    if (has_versions) users_version_ = acl::users_version(view.rows());
-  }));
+  parts_.reader.look_at_shared([&](storage::View& view) {
+    stored = acl::read_users(view);
+    password = acl::SharedPassword::read(view);
+    pending = parts_.cluster.settings().pending(view);
+    if (has_versions) users_version_ = acl::users_version(view);
+  });
   const bool by_cluster = std::exchange(version_, version) != version || joining != preliminary_;
   reported_ = reported;
   shares_password_ = shares;

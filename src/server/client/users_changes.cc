@@ -62,7 +62,7 @@ void Users::change(ClientContext& client, std::string_view kind,
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
   for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
-  if (!disk_admits_users(loop_.node.state, bytes)) {
+  if (loop_.node.state.read_only.load() || !disk_admits(loop_.node.state, bytes, false)) {
     return client.reply().error(why_writes_are_refused(loop_.node.state));
   }
   const std::string_view too_long =

@@ -276,6 +276,7 @@ void WriteBatcher::deliver_all(const std::shared_ptr<SentBatch>& batch, const De
     write.write = {outcome.batch, item};
     if (!write.failed) {
       const size_t first = of_items.next(replies.ends[item], write);
+      write.buffer = &replies.bytes;
       const auto changes =
           std::span(replies.element_changes).subspan(first, write.element_ends.size());
       write.element_changes.assign(changes.begin(), changes.end());

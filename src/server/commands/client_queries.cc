@@ -4,6 +4,7 @@
 #include <map>
 #include <numeric>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,9 +35,10 @@ AskingClient asker(ClientContext& client, std::string_view name, Args args) {
   return {client.session().id, name, bytes};
 }
 
-// This node's lines come first, unless `ids` gives an order.
+// This node's lines come first, unless `ids` gives an order. It may repeat a line any number of
+// times, so the text ends once it exceeds `bytes_max`.
 std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
-                         const std::optional<std::vector<int64_t>>& ids) {
+                         const std::optional<std::vector<int64_t>>& ids, size_t bytes_max) {
   Lines here;
   for (Lines& lines : loops) here.merge(lines);
   Lines elsewhere;
@@ -53,6 +55,7 @@ std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
   for (int64_t id : *ids) {
     auto line = here.find(static_cast<uint64_t>(id));
     if (line != here.end()) text += line->second;
+    if (text.size() > bytes_max) break;
   }
   return text;
 }
@@ -73,12 +76,12 @@ void reply_lines(ClientContext& client, const ClientFilter& filter,
   SurveyWords question{survey::kClients, filter.encode()};
   if (ids) {
     question = {survey::kClientsById};
-    for (int64_t id : *ids) question.push_back(std::to_string(id));
+    for (int64_t id : std::set(ids->begin(), ids->end())) question.push_back(std::to_string(id));
   }
   auto look_here = [&loop = client.loop(), responder = client.reply_later(), look,
                     ids = std::move(ids)](SurveyWords others) {
     auto finish = [responder, ids, others = std::move(others)](std::vector<Lines> answers) {
-      const std::string text = joined_lines(std::move(answers), others, ids);
+      const std::string text = joined_lines(std::move(answers), others, ids, responder.bytes_max());
       responder.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
     };
     loop.node().loops.gather<Lines>(loop, look, finish);

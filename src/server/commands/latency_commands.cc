@@ -1,6 +1,7 @@
 // LATENCY LATEST, HISTORY, RESET, GRAPH, DOCTOR, HISTOGRAM.
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -104,11 +105,11 @@ void write_histogram(const CommandStats& stats, resp::ReplyWriter& reply) {
 
 // The rows that a client asked for by name, with all subcommands of a container. Without names, all
 // rows.
-std::vector<const CommandSpec*> chosen_rows(const command::CommandTable& table, Args names) {
-  std::vector<const CommandSpec*> rows;
+std::set<const CommandSpec*> chosen_rows(const command::CommandTable& table, Args names) {
+  std::set<const CommandSpec*> rows;
   auto add = [&](const CommandSpec& row) {
-    rows.push_back(&row);
-    for (const CommandSpec* subcommand : table.subcommands(row)) rows.push_back(subcommand);
+    rows.insert(&row);
+    for (const CommandSpec* subcommand : table.subcommands(row)) rows.insert(subcommand);
   };
   if (names.empty()) {
     for (const CommandSpec* row : table.rows()) add(*row);

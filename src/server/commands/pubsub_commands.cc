@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -124,7 +125,6 @@ std::string_view refusal(ClientContext& client, const std::vector<Subscription>&
   size_t bytes = session.subscriptions.bytes;
   size_t compared = session.subscriptions.compared_patterns;
   for (const Subscription& subscription : wanted) {
-    if (subscriptions_of(client.session(), subscription.kind).contains(subscription.name)) continue;
     bytes += cost_of(subscription.name);
     compared += is_compared(subscription) ? 1 : 0;
   }
@@ -148,9 +148,12 @@ void subscribe(ClientContext& client, Args args) {
   if (kKind == SubscriptionKind::kShardChannel && session.running) {
     return client.reply().error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
   }
+  // Only the new ones are kept, and only until they are certain to be refused.
   std::vector<Subscription> wanted;
+  size_t bytes = 0;
   for (std::string_view arg : args.subspan(1)) {
-    Subscription& subscription = wanted.emplace_back();
+    if (bytes > client.config().server.max_subscription_bytes + session.subscriptions.bytes) break;
+    Subscription subscription;
     subscription.session = &session;
     subscription.kind = kKind;
     subscription.name = arg;
@@ -158,17 +161,23 @@ void subscribe(ClientContext& client, Args args) {
     const bool watch = kKind != SubscriptionKind::kShardChannel && is_watch_channel(arg) &&
                        session.port->serves_data();
     if (watch && !fill_watch(client, subscription)) return;
+    if (subscriptions_of(session, kKind).contains(subscription.name)) continue;
+    bytes += cost_of(arg);
+    wanted.push_back(std::move(subscription));
   }
   const std::string_view refused = refusal(client, wanted);
   if (!refused.empty()) return client.reply().error(refused);
-  for (Subscription& subscription : wanted) {
-    const std::string name = subscription.name;
-    auto [kept, is_new] = subscriptions_of(session, kKind).emplace(name, std::move(subscription));
-    Subscription& added = kept->second;
-    if (is_new && added.watch && is_state_channel(name)) {
-      added.state = std::make_shared<StateTransfer>(added);
+  auto next = wanted.begin();
+  for (std::string_view arg : args.subspan(1)) {
+    const std::string name(arg);
+    if (next != wanted.end() && next->name == name) {
+      auto [kept, is_new] = subscriptions_of(session, kKind).emplace(name, std::move(*next++));
+      Subscription& added = kept->second;
+      if (is_new && added.watch && is_state_channel(name)) {
+        added.state = std::make_shared<StateTransfer>(added);
+      }
+      if (is_new) client.loop().subscribers().subscribe(added);
     }
-    if (is_new) client.loop().subscribers().subscribe(added);
     confirm(client, words(kKind).subscribed, &name, kKind);
   }
 }
@@ -227,10 +236,12 @@ void pubsub_channels(ClientContext& client, Args args) {
 
 template <bool kShard>
 void pubsub_numsub(ClientContext& client, Args args) {
-  const std::vector<std::string> channels(args.begin() + 2, args.end());
-  const Names distinct(channels.begin(), channels.end());
+  // Shared, because the survey copies its callback.
+  const auto channels =
+      std::make_shared<const std::vector<std::string>>(args.begin() + 2, args.end());
+  const std::set<std::string_view> distinct(args.begin() + 2, args.end());
   SurveyWords question{survey::kSubscribers, kShard ? "1" : "0"};
-  question.insert(question.end(), distinct.begin(), distinct.end());
+  for (const std::string_view channel : distinct) question.emplace_back(channel);
   client.loop().cluster().surveys().ask_all(
       client.session(), question,
       [responder = client.reply_later(), channels](const SurveyWords& answers) {
@@ -239,8 +250,8 @@ void pubsub_numsub(ClientContext& client, Args args) {
           counts[answers[i]] += parse_number<uint32_t>(answers[i + 1]).value_or(0);
         }
         responder.reply([&](resp::ReplyWriter& reply) {
-          reply.array(2 * channels.size());  // in RESP3 too, as in Redis
-          for (const std::string& channel : channels) {
+          reply.array(2 * channels->size());  // in RESP3 too, as in Redis
+          for (const std::string& channel : *channels) {
             reply.bulk(channel);
             reply.integer(counts[channel]);
           }

@@ -217,9 +217,9 @@ Result<uint64_t> DumpSaver::convert(const IsWanted& is_wanted) {
   const std::string path = files_.temporary_path();
   const auto file = net::TemporaryFile::create_like(path, config::dump_path(files_.options()));
   if (!file) return fail("can't create {}: {}", path, file.error().message);
-  const Result<ConvertedRdb> converted =
-      convert_to_rdb(store_, *settings_.snapshot(),
-                     {.name = "dump", .shares_disk = files_.shares_disk(), .go_on = go_on}, *file);
+  const Result<ConvertedRdb> converted = convert_to_rdb(
+      store_, *settings_.snapshot(),
+      {.name = "dump", .room = *state_.spare_room, .path = path, .go_on = go_on}, *file);
   if (!converted) return tl::unexpected(converted.error());
   const Result<std::string> checksum =
       read_rdb_parts(*file, converted->bytes, [&](const std::string&) { return go_on(); });

@@ -14,15 +14,6 @@ namespace {
 constexpr size_t kRdbPartBytes = 64 << 10;
 // Besides room for the largest values, as far as the node can spare it.
 constexpr uint64_t kConversionCacheBytes = 32 << 20;
-// A conversion gives up this long before the node would refuse writes.
-constexpr uint64_t kConversionDiskMarginBytes = 64 << 20;
-
-Status check_room_for_rdb(storage::Store& store, const Config& config, uint64_t bytes) {
-  const storage::StoreStats stats = store.stats();
-  const uint64_t reserved = std::max(config.storage.min_free_bytes, stats.disk_bytes_needed);
-  if (stats.disk_bytes_free >= reserved + kConversionDiskMarginBytes + bytes) return ok();
-  return fail("the node's disk has no room for the RDB file beside its reserve: free some space");
-}
 
 }  // namespace
 
@@ -53,8 +44,7 @@ Result<ConvertedRdb> convert_to_rdb(storage::Store& store, const Config& config,
     const bool appends = offset == converted.bytes;
     if (appends) {
       Status allowed = conversion.go_on();
-      if (allowed && conversion.shares_disk)
-        allowed = check_room_for_rdb(store, config, bytes.size());
+      if (allowed) allowed = conversion.room.check(conversion.path, bytes.size());
       if (!allowed) return allowed;
       converted.bytes += bytes.size();
     }

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/disk.h"
 #include "base/function_ref.h"
 #include "config/config.h"
 #include "net/temporary_file.h"
@@ -24,8 +25,8 @@ struct RdbConversion {
   std::string_view name;  // differs among conversions that run at the same time
   bool functions_only = false;
   UnixMillis now = 0;  // keys that are due by then are left out
-  // Whether the file takes room from the store, whose writes must keep enough of it.
-  bool shares_disk = true;
+  const SpareRoom& room;
+  std::string path;  // of the file, or of its folder
   // Called for about each megabyte. An error ends the conversion.
   std::function<Status()> go_on;
 };

@@ -19,8 +19,8 @@ constexpr int kExportPollMs = 100;
 
 }  // namespace
 
-RdbExporter::RdbExporter(storage::Store& store, RuntimeSettings& settings)
-    : store_(store), settings_(settings) {
+RdbExporter::RdbExporter(storage::Store& store, RuntimeSettings& settings, const SpareRoom& room)
+    : store_(store), settings_(settings), room_(room) {
   thread_.host(*this);
   thread_.start();
 }
@@ -65,10 +65,13 @@ Result<RdbExporter::Spool> RdbExporter::convert(const RdbExport& job) {
     return fail("can't create a temporary file in {}: {}", config->node.data_dir,
                 file.error().message);
   }
-  const RdbConversion conversion{
-      .name = "checkpoint", .functions_only = job.functions_only, .now = job.now, .go_on = [&] {
-        return is_wanted(job) ? ok() : fail("the connection was closed");
-      }};
+  const auto go_on = [&] { return is_wanted(job) ? ok() : fail("the connection was closed"); };
+  const RdbConversion conversion{.name = "checkpoint",
+                                 .functions_only = job.functions_only,
+                                 .now = job.now,
+                                 .room = room_,
+                                 .path = config->node.data_dir,
+                                 .go_on = go_on};
   const Result<ConvertedRdb> converted = convert_to_rdb(store_, *config, conversion, *file);
   if (!converted) return tl::unexpected(converted.error());
   if (!converted->warning.empty()) log_warning("{}", converted->warning);

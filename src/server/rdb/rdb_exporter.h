@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "base/disk.h"
 #include "base/mailbox.h"
 #include "base/stage_thread.h"
 #include "config/runtime_settings.h"
@@ -36,7 +37,7 @@ struct RdbExport {
 
 class RdbExporter final : public Stage {
  public:
-  RdbExporter(storage::Store& store, RuntimeSettings& settings);
+  RdbExporter(storage::Store& store, RuntimeSettings& settings, const SpareRoom& room);
   ~RdbExporter() override;
 
   // False if too many exports are waiting.
@@ -58,6 +59,7 @@ class RdbExporter final : public Stage {
 
   storage::Store& store_;
   RuntimeSettings& settings_;
+  const SpareRoom& room_;
   std::atomic<bool> stopping_{false};
   std::atomic<uint32_t> jobs_{0};
   StageThread thread_{"rdb-export"};

@@ -1,6 +1,5 @@
 #include "server/rdb/redis_files.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -170,13 +169,6 @@ Status RedisFiles::take_over() {
   // A node must start on a full disk.
   if (Status s = settle_record(); !s) log_warning("{}", s.error().message);
   return ok();
-}
-
-bool RedisFiles::shares_disk() const {
-  struct stat dir {};
-  struct stat data {};
-  return ::stat(options_.dir.c_str(), &dir) != 0 || ::stat(data_dir_.c_str(), &data) != 0 ||
-         dir.st_dev == data.st_dev;
 }
 
 bool RedisFiles::is_own(const std::filesystem::path& file) const {

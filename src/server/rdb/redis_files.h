@@ -35,7 +35,6 @@ class RedisFiles {
 
   const Config::Redis& options() const { return options_; }
   bool loads() const { return loads_; }
-  bool shares_disk() const;
   // These two describe the dump at the start. It may lack writes that have no revision.
   std::optional<uint64_t> dump_revision() const { return record_.revision; }
   bool may_have_old_dump() const { return may_have_old_dump_; }

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <utility>
 
 #include "base/logger.h"
+#include "net/connection_set.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -14,6 +16,8 @@ namespace {
 // Replies that a client may leave unread before it has authenticated, as in Redis: its first buffer
 // of replies, and 1 KiB.
 constexpr size_t kStrangerOutputMax = (16 << 10) + 1024;
+// Less output is only counted at the end of the turn.
+constexpr size_t kUncountedOutputMax = 16 << 10;
 
 }  // namespace
 
@@ -53,6 +57,26 @@ void OutputLimits::check(Session& session) {
               session.id, session.info.address, unsent);
   ++loop_.stats.closed_for_output;
   session.close_now();
+}
+
+void OutputLimits::check_message(Session& session) {
+  check(session);
+  net::Connection& connection = *session.connection;
+  if (connection.output_bytes() < kUncountedOutputMax) return;
+  if (std::exchange(turn_, loop_.now()) != loop_.now()) message_bytes_ = 0;
+  const net::ConnectionSet& all = loop_.events.connections();
+  const size_t before = all.held_bytes();
+  connection.count_held();
+  const size_t held = all.held_bytes();
+  message_bytes_ = std::min(message_bytes_ + (held - std::min(held, before)), held);
+  if (message_bytes_ <= pending_bytes_max_of(loop_.config())) return;
+  log_warning(
+      "client {} {} closed: it has {} bytes pending, and all clients together more than "
+      "server.max_pending_bytes",
+      session.id, session.info.address, connection.held_bytes());
+  ++loop_.stats.closed_for_memory;
+  session.close_now();
+  message_bytes_ -= std::min(message_bytes_, held - std::min(held, all.held_bytes()));
 }
 
 }  // namespace kvorum::server

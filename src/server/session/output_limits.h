@@ -20,9 +20,15 @@ class OutputLimits {
   size_t unread_bytes_max(const Session& session) const;
   // Closes the connection if its client leaves too much unread.
   void check(Session& session);
+  // The same after a message that the client has not asked for. One write can send a great many to
+  // every listener, so server.max_pending_bytes cannot wait for the end of the turn.
+  void check_message(Session& session);
 
  private:
   LoopContext& loop_;
+  // What messages have added in this turn to connections with much unsent output.
+  Monotonic turn_{0};
+  size_t message_bytes_ = 0;
 };
 
 }  // namespace kvorum::server

@@ -35,6 +35,7 @@ struct WriteTarget {
 
 struct WriteReply {
   std::string_view bytes;
+  const std::string* buffer = nullptr;  // for a write that has not failed: its batch's replies
   // True if `bytes` is an error for the whole batch: nothing was executed, or the outcome is
   // unknown.
   bool failed = false;

@@ -18,6 +18,11 @@ namespace {
 // sessions by this much.
 constexpr size_t kGoneReadersMax = 16;
 
+size_t tracked_bytes(std::string_view key) {
+  constexpr size_t kEntryBytes = 96;
+  return kEntryBytes + key.size();
+}
+
 bool is_reader(const Session& session) {
   return !session.tracking->options.broadcast;
 }
@@ -96,6 +101,7 @@ void Tracking::remember(const Session& session, std::string_view key, EventId se
   auto found = keys_.find(key);
   if (found == keys_.end()) {
     keys_.emplace(key, Readers{reader, nullptr});
+    key_bytes_ += tracked_bytes(key);
     ++items_;
     return;
   }
@@ -141,6 +147,7 @@ void Tracking::changed(std::string_view key, EventId id, uint64_t writer, const 
   }
   if (!first_told) return;
   if (readers.others == nullptr) {
+    key_bytes_ -= tracked_bytes(key);
     keys_.erase(found);
     return;
   }
@@ -153,11 +160,14 @@ void Tracking::changed(std::string_view key, EventId id, uint64_t writer, const 
 void Tracking::note_for_prefixes(std::string_view key, uint64_t writer) {
   groups_.for_each_prefix_of(command::shown_key(key), [&](Group& group) {
     if (group.changed.empty()) touched_.push_back(&group);
-    group.changed.insert_or_assign(std::string(key), writer);
+    if (group.changed.insert_or_assign(std::string(key), writer).second) {
+      broadcast_bytes_ += tracked_bytes(key);
+    }
   });
 }
 
 void Tracking::broadcast(const Send& send) {
+  broadcast_bytes_ = 0;
   std::ranges::sort(touched_, {}, &Group::prefix);
   for (Group* group : std::exchange(touched_, {})) {
     const auto changed = std::exchange(group->changed, {});
@@ -189,6 +199,7 @@ void Tracking::evict(size_t keys_max, size_t most, uint64_t random, const TellKe
   for (; keys_.size() > keys_max && most > 0; --most) {
     auto evicted = some_key(splitmix64(random));
     tell_all(*evicted, tell);
+    key_bytes_ -= tracked_bytes(evicted->first);
     keys_.erase(evicted);
     // Otherwise the search for the few remaining keys would take long.
     constexpr size_t kBucketsOfAKeyMax = 16;
@@ -209,6 +220,7 @@ void Tracking::tell_all(const Keys::value_type& entry, const TellKey& tell) {
 void Tracking::forget_keys() {
   Keys().swap(keys_);
   items_ = 0;
+  key_bytes_ = 0;
 }
 
 }  // namespace kvorum::server

@@ -58,6 +58,9 @@ class Tracking {
   size_t keys() const { return keys_.size(); }
   size_t items() const { return items_; }  // sum of the readers of all keys
   size_t prefixes() const { return prefix_count_; }
+  // About the memory of the remembered keys, and of those that await broadcast().
+  size_t key_bytes() const { return key_bytes_; }
+  size_t broadcast_bytes() const { return broadcast_bytes_; }
 
  private:
   struct Reader {
@@ -89,10 +92,12 @@ class Tracking {
   size_t readers_ = 0;  // the number of sessions without broadcasts
   Keys keys_;
   size_t items_ = 0;
+  size_t key_bytes_ = 0;
 
   PrefixTree<Group> groups_;
   size_t prefix_count_ = 0;
   std::vector<Group*> touched_;  // groups with changed keys
+  size_t broadcast_bytes_ = 0;
 };
 
 // A complete RESP array with one key.

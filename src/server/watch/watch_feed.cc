@@ -171,6 +171,10 @@ void WatchFeed::give(Subscription& subscription, const command::HistoryEvent& ev
   Session& session = *subscription.session;
   Watcher& watcher = session.watcher;
   if (watcher.behind || event.id <= watcher.position || event.id <= subscription.after) return;
+  if (event.abridged) {
+    fall_behind(session, std::max(position_, watcher.position));
+    return queue(session);
+  }
   if (!has_room_for(session, event.id)) {
     watcher.slow = true;
     return fall_behind(session, std::max(position_, watcher.position));

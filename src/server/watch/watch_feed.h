@@ -1,10 +1,10 @@
 // WatchFeed: passes every change to the watches of one client loop, in order and only once. New
 // changes come live from the applier. All others are read from the event history: the past that a
-// watch asks for, and what a slow connection or the loop itself has missed. So unread changes take
-// no memory. Every watcher that keeps up has got everything up to the feed's position. Any other
-// watcher is behind: it has its own position, and reads the history until it has caught up with the
-// store. If the history no longer reaches back far enough, it gets a `lost` mark, or its state anew
-// (state_transfer.h). Used by one thread.
+// watch asks for, abridged events, and what a slow connection or the loop has missed. So unread
+// changes take no memory. Every watcher that keeps up has got everything up to the feed's position.
+// Any other watcher is behind: it has its own position, and reads the history until it has caught
+// up with the store. If the history no longer reaches back far enough, it gets a `lost` mark, or
+// its state anew (state_transfer.h). Used by one thread.
 #pragma once
 
 #include <cstdint>

@@ -52,7 +52,7 @@ std::optional<std::string> copy_collection(Keyspace& keys, std::string_view stor
     row.remove_prefix(from.size());
     assign_bytes(value_copy, value);
     rows.add(copy, copy.row_key(row.front(), row.substr(1)), value_copy);
-    return true;
+    return !keys.failed();
   });
   rows.flush(copy);
   return write_large(*large);

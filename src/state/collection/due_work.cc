@@ -10,6 +10,7 @@
 #include "base/short_bytes.h"
 #include "state/collection/hash.h"
 #include "state/collection/stored.h"
+#include "state/memory/portions.h"
 
 namespace kvorum::command {
 namespace {
@@ -115,14 +116,16 @@ uint64_t expire_fields(Keyspace& keys, const Piece& piece, uint64_t fields_max) 
 
 uint64_t remove_space(Keyspace& keys, const Piece& piece, uint64_t keys_max) {
   const uint32_t space = get_u32_be(piece.row.data() + kNameAt);
-  std::vector<std::string> names;
-  keys.keys().for_each_in_space(space, [&](std::string_view name, const storage::Record&) {
-    names.emplace_back(name);
-    return names.size() < keys_max;
+  const auto walk = [&](std::optional<std::string_view>, const AddName& add) {
+    keys.keys().for_each_in_space(
+        space, [&](std::string_view name, const storage::Record&) { return add(name); });
+  };
+  const uint64_t removed = handle_in_portions(keys, keys_max, walk, [&](const std::string& name) {
+    keys.remove_replaced(name);
+    return true;
   });
-  for (const std::string& name : names) keys.remove_replaced(name);
-  if (names.size() < keys_max) keys.erase_element(piece.row);
-  return names.size() + 1;
+  if (removed < keys_max) keys.erase_element(piece.row);
+  return removed + 1;
 }
 
 uint64_t do_piece(Keyspace& keys, const Piece& piece, uint64_t rows_max) {

@@ -36,6 +36,19 @@ uint64_t place_in(std::string_view row) {
   return leading_word(row) >> 8 * (sizeof(uint64_t) - kPlaceBytes);
 }
 
+// Stands for a member of any length. Different members have different ones, in practice.
+struct MemberDigest {
+  uint64_t place = 0;
+  uint64_t check = 0;
+
+  auto operator<=>(const MemberDigest&) const = default;
+};
+
+MemberDigest digest_of_member(std::string_view member) {
+  constexpr SipKey kCheckKey{kPlaceKey[1], kPlaceKey[0]};
+  return {place_of_member(member), sip_hash(kCheckKey, member)};
+}
+
 }  // namespace
 
 uint64_t place_of_member(std::string_view member) {
@@ -394,14 +407,41 @@ void Elements::for_each_from_random(const Visit& visit) {
   }
 }
 
-void Elements::sample(uint64_t count, const Visit& visit) {
-  if (count >= count_ && visit_reordered(visit)) return;
+bool Elements::is_drawn(uint64_t count) const {
   // Finding a random place takes about as long as passing so many elements.
   constexpr uint64_t kElementsPerDraw = 16;
   // Drawing must remember what it has met, so it only pays for a small share of the elements.
-  const bool few = body_ && count < count_ / keys_.size_limits().drawn_share &&
-                   std::min(count, kPlacesDrawnMax) * kElementsPerDraw < count_;
-  few ? draw(count, visit) : select(count, visit);
+  return body_ && count < count_ / keys_.size_limits().drawn_share &&
+         std::min(count, kPlacesDrawnMax) * kElementsPerDraw < count_;
+}
+
+void Elements::sample(uint64_t count, const Visit& visit) {
+  if (count >= count_ && visit_reordered(visit)) return;
+  is_drawn(count) ? draw(count, visit) : select(count, visit);
+}
+
+void Elements::erase_sample(uint64_t count,
+                            const FunctionRef<bool(std::string_view member)>& visit) {
+  std::string copy;
+  const auto take = [&](std::string_view member, std::string_view) {
+    erase_found(copy.assign(member));
+    return visit(copy);
+  };
+  if (!is_drawn(count)) return select(count, take);
+  // An erasure would change what later draws find.
+  std::vector<MemberDigest> drawn;
+  draw(count, [&drawn](std::string_view member, std::string_view) {
+    drawn.push_back(digest_of_member(member));
+    return true;
+  });
+  for (const MemberDigest& digest : drawn) {
+    bool more = false;
+    for_each_between(digest.place, digest.place + 1,
+                     [&](uint64_t, std::string_view member, std::string_view value) {
+                       if (digest_of_member(member) == digest) more = take(member, value);
+                     });
+    if (!more) return;
+  }
 }
 
 // A large sample consists of runs of elements. Neighbours have nothing in common but their places,
@@ -415,13 +455,15 @@ void Elements::draw(uint64_t count, const Visit& visit) {
     });
   }
   const uint64_t run = 1 + count / kPlacesDrawnMax;
-  std::set<std::string, std::less<>> met;
+  std::set<MemberDigest> met;
   bool more = count > 0;
   // If the view is lost, there may be fewer elements.
   for (uint64_t draws = 0; more && draws < kTriesMax; ++draws) {
     uint64_t left = run;
     for_each_from_random([&](std::string_view member, std::string_view value) {
-      if (met.emplace(member).second) more = visit(member, value) && met.size() < count;
+      if (met.insert(digest_of_member(member)).second) {
+        more = visit(member, value) && met.size() < count;
+      }
       return more && --left > 0;
     });
   }

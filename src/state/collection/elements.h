@@ -109,6 +109,9 @@ class Elements {
   std::optional<Element> random();
   // Visits `count` different elements, or all if there are fewer, until `visit` returns false.
   void sample(uint64_t count, const Visit& visit);
+  // Only for a large collection without an order: erases the elements that sample() would visit,
+  // and visits each of them afterwards.
+  void erase_sample(uint64_t count, const FunctionRef<bool(std::string_view member)>& visit);
   // Only for a large collection: the elements whose places are in a range.
   using VisitPlaced =
       FunctionRef<void(uint64_t place, std::string_view member, std::string_view value)>;
@@ -130,6 +133,7 @@ class Elements {
   void sort_small();
   void grow_if_full();
   void for_each_from_random(const Visit& visit);
+  bool is_drawn(uint64_t count) const;
   void draw(uint64_t count, const Visit& visit);
   void select(uint64_t count, const Visit& visit);
   // Like for_each(), but values come with their numbers.

@@ -7,6 +7,7 @@
 #include "rdb/types.h"
 #include "resp/quoting.h"
 #include "state/collection/packed.h"
+#include "state/memory/portions.h"
 
 namespace kvorum::command {
 namespace {
@@ -94,21 +95,18 @@ std::optional<Hash::Field> Hash::random() {
   return Field(field->first, read_field(field->second).value);
 }
 
-std::vector<Hash::Field> Hash::sample(uint64_t count) {
+void Hash::sample(uint64_t count, const Elements::Visit& visit) {
   if (has_due()) {
     std::vector<Field> fields = live_fields();
     for (size_t i = 0; i < count && i < fields.size(); ++i) {
       std::swap(fields[i], fields[i + keys_.next_random() % (fields.size() - i)]);
+      if (!visit(fields[i].first, fields[i].second)) return;
     }
-    fields.resize(std::min<size_t>(count, fields.size()));
-    return fields;
+    return;
   }
-  std::vector<Field> fields;
-  elements_.sample(count, [&fields](std::string_view member, std::string_view element) {
-    fields.emplace_back(member, read_field(element).value);
-    return true;
+  elements_.sample(count, [&visit](std::string_view member, std::string_view element) {
+    return visit(member, read_field(element).value);
   });
-  return fields;
 }
 
 HashEdit::HashEdit(Keyspace& keys, std::string_view key,
@@ -216,28 +214,27 @@ bool HashEdit::remove(std::string_view field, const EventKind& event) {
   return true;
 }
 
-std::vector<std::string> HashEdit::fields_due_by(UnixMillis time, uint64_t fields_max) {
-  std::vector<std::string> fields;
-  if (!is_large()) {
-    elements_.for_each([&](std::string_view member, std::string_view element) {
-      const UnixMillis deadline = read_field(element).deadline;
-      if (deadline != 0 && deadline <= time) fields.emplace_back(member);
-      return fields.size() < fields_max;
+uint64_t HashEdit::handle_due_by(UnixMillis time, uint64_t fields_max,
+                                 const FunctionRef<void(const std::string& field)>& handle) {
+  const auto walk = [&](std::optional<std::string_view>, const AddName& add) {
+    if (!is_large()) {
+      return elements_.for_each([&](std::string_view member, std::string_view element) {
+        const UnixMillis deadline = read_field(element).deadline;
+        return deadline == 0 || deadline > time || add(member);
+      });
+    }
+    elements_.body().for_each(kDeadlines, {}, [&](std::string_view row, std::string_view) {
+      return get_u64_be(row.data()) <= time && add(row.substr(kDeadlineBytes));
     });
-    return fields;
-  }
-  elements_.body().for_each(kDeadlines, {}, [&](std::string_view row, std::string_view) {
-    if (get_u64_be(row.data()) > time) return false;
-    fields.emplace_back(row.substr(kDeadlineBytes));
-    return fields.size() < fields_max;
+  };
+  return handle_in_portions(keys_, fields_max, walk, [&handle](const std::string& field) {
+    handle(field);
+    return true;
   });
-  return fields;
 }
 
 uint64_t HashEdit::remove_due(uint64_t fields_max) {
-  const std::vector<std::string> fields = fields_due_by(keys_.now(), fields_max);
-  for (const std::string& field : fields) open(field);
-  return fields.size();
+  return handle_due_by(keys_.now(), fields_max, [this](const std::string& field) { open(field); });
 }
 
 UnixMillis HashEdit::earliest() {
@@ -264,12 +261,12 @@ void HashEdit::reschedule() {
 }
 
 std::string HashEdit::extend_deadlines(UnixMillis until) {
-  for (const std::string& field : fields_due_by(until - 1, count())) {
+  handle_due_by(until - 1, count(), [&](const std::string& field) {
     const std::optional<std::string_view> element = elements_.find(field);
-    if (!element) continue;
+    if (!element) return;
     const HashField old = read_field(*element);
     store(field, {old.value, until}, old);
-  }
+  });
   reschedule();
   return elements_.stored();
 }
@@ -282,14 +279,13 @@ void HashEdit::finish() {
   edit_.finish(empty ? std::string() : elements_.stored(), empty);
 }
 
-std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
-  Elements elements(keys, {});
+void fill_hash(Elements& elements, std::span<const rdb::Field> fields) {
   // Below level 10, only a small hash keeps the order of its fields, and Redis' small hashes can be
   // longer than ours.
   const auto is_short = [](const rdb::Field& field) {
     return std::max(field.name.size(), field.value.size()) <= rdb::kListpackElementBytesMax;
   };
-  if (keys.feature_level().has_redis8() && fields.size() <= kSmallElementsMax &&
+  if (elements.keys().feature_level().has_redis8() && fields.size() <= kSmallElementsMax &&
       std::ranges::all_of(fields, is_short)) {
     elements.ignore_size();
   }
@@ -297,7 +293,7 @@ std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
     elements.add_later(field.name, write_field(field.value, field.deadline));
   }
   elements.flush();
-  UnixMillis due = 0;
+  UnixMillis due = elements.due();
   for (const rdb::Field& field : fields) {
     if (field.deadline == 0) continue;
     due = due == 0 ? field.deadline : std::min(due, field.deadline);
@@ -305,7 +301,6 @@ std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields) {
     elements.body().put(kDeadlines, deadline_row(field.name, field.deadline), {});
   }
   elements.set_due(due);
-  return elements.stored();
 }
 
 }  // namespace kvorum::command

@@ -57,7 +57,8 @@ class Hash {
   using Field = std::pair<std::string, std::string>;
   // A field and its value; nullopt if all are due, or if the view is lost.
   std::optional<Field> random();
-  std::vector<Field> sample(uint64_t count);
+  // Visits distinct fields with their values, until `visit` returns false.
+  void sample(uint64_t count, const Elements::Visit& visit);
 
  protected:
   bool has_due() const { return elements_.due() != 0 && elements_.due() <= keys_.now(); }
@@ -100,7 +101,9 @@ class HashEdit : public Hash {
   void index_all();
   void erase(std::string_view field, UnixMillis deadline);
   UnixMillis earliest();
-  std::vector<std::string> fields_due_by(UnixMillis time, uint64_t fields_max);
+  // `handle` must remove the field or give it a later deadline. Returns how many it has got.
+  uint64_t handle_due_by(UnixMillis time, uint64_t fields_max,
+                         const FunctionRef<void(const std::string& field)>& handle);
   void reschedule();
   void note_previous(const std::optional<HashField>& old);
 
@@ -110,8 +113,8 @@ class HashEdit : public Hash {
   bool deadlines_changed_ = false;
 };
 
-// Creates a hash with these fields, whose names are distinct, and returns what the key's row must
-// hold. Tells of no changes.
-std::string new_hash(Keyspace& keys, std::span<const rdb::Field> fields);
+// Adds fields with new names to a hash that is being created. If it gets further fields, these must
+// already make it large. Tells of no changes.
+void fill_hash(Elements& elements, std::span<const rdb::Field> fields);
 
 }  // namespace kvorum::command

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "state/collection/packed.h"
+#include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {
 namespace {
@@ -205,8 +206,8 @@ void ListBlocks::for_each(uint64_t label, Side toward, const Visit& visit) {
   if (toward == Side::kRight) return body_.for_each(kBlocks, key, visit_row);
   // The engine looks for a row that does not exist in ascending order first. Behind the last block
   // there may be many rows that were removed, so the search must be for a block that exists.
-  const std::optional<Block> block = find(label);
-  if (block && visit(*block)) body_.for_each_back(kBlocks, key, visit_row);
+  const std::optional<std::string_view> last = body_.find(kBlocks, key);
+  if (last && visit_row(key, std::string(*last))) body_.for_each_back(kBlocks, key, visit_row);
 }
 
 uint64_t ListBlocks::neighbour(uint64_t label, Side toward) {
@@ -251,7 +252,7 @@ void ListBlocks::replace(uint64_t label, uint64_t elements, const ListRun& run) 
 // labelled again, as many as it takes to spread them widely. See Dietz and Sleator, "Two algorithms
 // for maintaining order in a list", 1987: the average cost is logarithmic.
 uint64_t ListBlocks::free_label_after(uint64_t label) {
-  std::vector<std::pair<uint64_t, ListRun>> crowded;
+  std::vector<uint64_t> crowded;
   uint64_t room = 0;  // the distance to the first block that keeps its label
   for_each(label + 1, Side::kRight, [&](const Block& block) {
     const uint64_t number = crowded.size() + 1;
@@ -260,7 +261,7 @@ uint64_t ListBlocks::free_label_after(uint64_t label) {
       room = distance;
       return false;
     }
-    crowded.emplace_back(block.label, ListRun{block.elements, std::string(block.packed)});
+    crowded.push_back(block.label);
     return true;
   });
   if (room == 0) {
@@ -268,9 +269,34 @@ uint64_t ListBlocks::free_label_after(uint64_t label) {
     labels_.last = label;
   }
   const uint64_t step = room / (crowded.size() + 1);
-  for (const auto& [old, run] : crowded) erase(old, run.elements);
-  for (size_t i = 0; i < crowded.size(); ++i) put(label + (i + 1) * step, crowded[i].second, 0);
+  spread(crowded, label, step);
   return label + step / 2;
+}
+
+void ListBlocks::spread(const std::vector<uint64_t>& labels, uint64_t base, uint64_t step) {
+  const auto new_label = [&](size_t i) { return base + (i + 1) * step; };
+  const auto take_out = [this](uint64_t label) {
+    ListRun run;
+    {
+      const UnpaidReads unpaid(body_.keys());
+      if (const auto block = find(label)) run = {block->elements, std::string(block->packed)};
+    }
+    erase(label, run.elements);
+    return run;
+  };
+  if (!body_.keys().feature_level().has_single_block_moves()) {
+    std::vector<ListRun> runs(labels.size());
+    std::ranges::transform(labels, runs.begin(), take_out);
+    for (size_t i = 0; i < runs.size(); ++i) put(new_label(i), runs[i], 0);
+    return;
+  }
+  // In this order, no block passes another one.
+  for (size_t i = 0; i < labels.size(); ++i) {
+    if (new_label(i) <= labels[i]) put(new_label(i), take_out(labels[i]), 0);
+  }
+  for (size_t i = labels.size(); i-- > 0;) {
+    if (new_label(i) > labels[i]) put(new_label(i), take_out(labels[i]), 0);
+  }
 }
 
 }  // namespace kvorum::command

@@ -79,7 +79,7 @@ class ListBlocks {
     uint64_t elements = 0;
     std::string_view packed;
   };
-  // `visit` may replace the block that it is given.
+  // `visit` may read other rows, and may replace the block that it is given.
   using Visit = FunctionRef<bool(const Block& block)>;
   // Blocks from the one with this label on, until `visit` returns false. It must exist.
   void for_each(uint64_t label, Side toward, const Visit& visit);
@@ -115,6 +115,8 @@ class ListBlocks {
   // The next block towards a side; the same one if there is none.
   uint64_t neighbour(uint64_t label, Side toward);
   uint64_t free_label_after(uint64_t label);
+  // The block at labels[i] gets the label base + (i + 1) * step.
+  void spread(const std::vector<uint64_t>& labels, uint64_t base, uint64_t step);
   uint64_t& end(Side side) { return side == Side::kLeft ? labels_.first : labels_.last; }
 
   Body body_;

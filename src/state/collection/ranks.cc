@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {
 namespace {
@@ -105,6 +106,20 @@ void Ranks::changed(std::span<Change> changes, uint64_t total) {
     }
   }
   if (!groups.empty()) upper().changed(groups, total);
+}
+
+void Ranks::summarize(std::vector<Change>& changes) {
+  const UnpaidReads unpaid(body_.keys());
+  std::ranges::sort(changes, {}, &Change::key);
+  std::vector<Change> sums;
+  for (; !changes.empty(); changes.pop_back()) {
+    const Change& change = changes.back();
+    if (sums.empty() || change.key < sums.back().key) {
+      sums.push_back({group_of(change.key).first_key, 0});
+    }
+    sums.back().difference += change.difference;
+  }
+  changes = std::move(sums);
 }
 
 void Ranks::removed_outermost(bool first, uint64_t elements, uint64_t total) {

@@ -47,7 +47,9 @@ class Ranks {
     changed({&change, 1}, total);
   }
 
-  // The same after the first or the last so many elements were removed.
+  // Replaces changes by one for each group. changed() does the same with the result as with them.
+  void summarize(std::vector<Change>& changes);
+  // Like changed(), after the first or the last so many elements were removed.
   void removed_outermost(bool first, uint64_t elements, uint64_t total);
 
   // The number of elements in the rows before `key`.

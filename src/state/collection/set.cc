@@ -2,6 +2,9 @@
 
 #include <string>
 
+#include "state/memory/portions.h"
+#include "state/memory/unpaid_reads.h"
+
 namespace kvorum::command {
 
 SetEdit::SetEdit(Keyspace& keys, std::string_view key, const std::optional<storage::Record>& record)
@@ -23,12 +26,38 @@ bool SetEdit::remove(std::string_view member) {
   return existed;
 }
 
-void SetEdit::pop(const PackedStrings& members) {
-  for (PackedReader reader = members.reader(); !reader.done();) {
-    const std::string_view member = reader.next();
-    members_.erase_found(member);
+SetEdit::Chosen SetEdit::choose(uint64_t count, BulkChange& change) {
+  Chosen chosen;
+  chosen.random_state = members_.keys().random_state();
+  members_.sample(count, [&](std::string_view member, std::string_view) {
+    if (chosen.first.bytes() < kPortionBytesMax) chosen.first.add(member);
+    ++chosen.count;
+    chosen.bytes += member.size();
+    return change.count(member);
+  });
+  return chosen;
+}
+
+void SetEdit::pop(const Chosen& chosen, const FunctionRef<void(std::string_view member)>& visit) {
+  Keyspace& keys = members_.keys();
+  const auto tell = [&](std::string_view member) {
     edit_.tell(events::kSPop, member);
+    visit(member);
+  };
+  if (chosen.first.count() == chosen.count) {
+    for (PackedReader reader = chosen.first.reader(); !reader.done();) {
+      const std::string_view member = reader.next();
+      members_.erase_found(member);
+      tell(member);
+    }
+    return;
   }
+  keys.random_state() = chosen.random_state;
+  const UnpaidReads unpaid(keys);
+  members_.erase_sample(chosen.count, [&](std::string_view member) {
+    tell(member);
+    return !keys.failed();
+  });
 }
 
 void SetEdit::finish() {

@@ -6,6 +6,8 @@
 #include <optional>
 #include <string_view>
 
+#include "base/function_ref.h"
+#include "state/collection/bulk_change.h"
 #include "state/collection/edit.h"
 #include "state/collection/elements.h"
 #include "state/collection/packed.h"
@@ -23,8 +25,18 @@ class SetEdit {
   bool add(std::string_view member);
   // Returns whether the member existed.
   bool remove(std::string_view member);
-  // The members must exist.
-  void pop(const PackedStrings& members);
+
+  // Random members. If they take much memory, pop() finds them again.
+  struct Chosen {
+    uint64_t count = 0;
+    uint64_t bytes = 0;
+    uint64_t random_state = 0;  // from which they were drawn
+    PackedStrings first;        // all of them, or as many as fit into a portion
+  };
+  // Chooses so many members, or all. It stops early if that is too much for `change`.
+  Chosen choose(uint64_t count, BulkChange& change);
+  // Call this before any other change. `visit` must not use the keyspace.
+  void pop(const Chosen& chosen, const FunctionRef<void(std::string_view member)>& visit);
 
   void finish();
 

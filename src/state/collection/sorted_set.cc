@@ -4,6 +4,8 @@
 #include <array>
 
 #include "resp/real_text.h"
+#include "state/memory/portions.h"
+#include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {
 namespace {
@@ -13,6 +15,8 @@ constexpr char kRankGroups = 'r';
 constexpr char kUpperRankRankGroups = 'q';
 // Up to so many elements, skipping them one by one is faster than using their ranks.
 constexpr uint64_t kSkippedMax = 64;
+// Beyond this, the changes of ranks are summarized.
+constexpr uint64_t kNotedBytesMax = 8 << 20;
 
 // Whether the element of a small set is before a place in the order.
 bool is_before(std::string_view member, std::string_view score, std::string_view place) {
@@ -51,6 +55,18 @@ class Selection {
 };
 
 }  // namespace
+
+void SortedRun::add(std::string_view member, double score) {
+  const Joined key(score_bytes(score), member);
+  if (held_.bytes() < kPortionBytesMax) {
+    last_at_ = held_.add(key);
+  } else {
+    last_ = key.view();
+  }
+  ++count_;
+  key_bytes_ += key.view().size();
+  packed_bytes_ += command::packed_bytes(key);
+}
 
 Ranks SortedSet::ranks() {
   return {elements_.body(), {kOrder, kRankGroups, nullptr, 1, kUpperRankRankGroups}};
@@ -181,6 +197,25 @@ void SortedSet::visit_backward(const SortedRange& range, const Visit& visit) {
   });
 }
 
+void SortedSet::for_each_key(const SortedRun& run, const VisitKey& visit) {
+  if (run.is_held()) {
+    for (PackedReader reader = run.held_.reader(); !reader.done();) {
+      if (!visit(reader.next())) return;
+    }
+    return;
+  }
+  UnpaidReads unpaid(elements_.keys());
+  uint64_t left = run.count();
+  std::string copy;
+  const auto step = [&](std::string_view key, std::string_view) {
+    return unpaid.except([&] { return visit(copy.assign(key)); }) && --left > 0 &&
+           !elements_.keys().failed();
+  };
+  Body& body = elements_.body();
+  if (!run.reverse_) return body.for_each(kOrder, run.first(), step);
+  body.for_each_back(kOrder, Joined(run.first(), NumberBytes::u8(0)).view(), step);
+}
+
 uint64_t SortedSet::scan(uint64_t cursor, uint64_t count, const Visit& visit) {
   return elements_.scan(cursor, count, [&visit](std::string_view member, std::string_view value) {
     return visit(member, score_of(value));
@@ -221,54 +256,53 @@ void SortedSet::index(std::string sort_key, bool present) {
   note_rank_change(std::move(sort_key), present ? 1 : -1);
 }
 
-void SortedSet::erase_from_index(const PackedStrings& sort_keys) {
+void SortedSet::erase_from_index(const SortedRun& run) {
   constexpr uint64_t kRangeRowsMin = 32;
-  const bool as_range = sort_keys.count() >= kRangeRowsMin;
-  std::string_view key;
-  uint64_t bytes = 0;
-  for (PackedReader reader = sort_keys.reader(); !reader.done();) {
-    key = reader.next();
-    bytes += key.size();
+  const bool as_range = run.count() >= kRangeRowsMin;
+  for_each_key(run, [&](std::string_view key) {
     as_range ? note_rank_change(std::string(key), -1) : index(std::string(key), false);
-  }
+    return true;
+  });
   if (!as_range) return;
-  const std::string_view first = sort_keys.at(0);
-  elements_.body().erase_range(kOrder, std::min(first, key), std::max(first, key),
-                               sort_keys.count(), bytes);
+  elements_.body().erase_range(kOrder, std::min(run.first(), run.last()),
+                               std::max(run.first(), run.last()), run.count(), run.key_bytes());
 }
 
 // Notes one change for each group of ranks, not for each element.
-void SortedSet::erase_run(const PackedStrings& sort_keys, std::string_view last) {
+void SortedSet::erase_run(const SortedRun& run) {
   update_ranks();
   Body& body = elements_.body();
-  const std::string_view first = sort_keys.at(0);
-  body.erase_range(kOrder, first, last, sort_keys.count(), sort_keys.bytes());
-  PackedReader reader = sort_keys.reader();
-  std::string_view key = reader.next();
-  changes_.push_back({std::string(key), -1});
-  body.for_each(kRankGroups, Joined(first, NumberBytes::u8(0)),
+  changes_.push_back({std::string(run.first()), 0});
+  body.for_each(kRankGroups, Joined(run.first(), NumberBytes::u8(0)),
                 [&](std::string_view group, std::string_view) {
-                  if (group > last) return false;
-                  while (key < group) {
-                    key = reader.next();
-                    if (key >= group) changes_.push_back({std::string(key), 0});
-                    --changes_.back().difference;
-                  }
+                  if (group > run.last()) return false;
+                  changes_.push_back({std::string(group), 0});
                   return true;
                 });
-  for (; !reader.done(); reader.next()) --changes_.back().difference;
+  size_t group = 0;
+  for_each_key(run, [&](std::string_view key) {
+    while (group + 1 < changes_.size() && key >= changes_[group + 1].key) ++group;
+    --changes_[group].difference;
+    return true;
+  });
+  body.erase_range(kOrder, run.first(), run.last(), run.count(), run.packed_bytes());
   update_ranks();
 }
 
 void SortedSet::note_rank_change(std::string sort_key, int64_t difference) {
   if (changes_.empty()) changes_.reserve(2);
+  noted_bytes_ += sort_key.size();
   changes_.push_back({std::move(sort_key), difference});
-  if (changes_.size() >= elements_.body().size_limits().portion_max) update_ranks();
+  if (++noted_ >= elements_.body().size_limits().portion_max) update_ranks();
+  if (noted_bytes_ < kNotedBytesMax) return;
+  ranks().summarize(changes_);
+  noted_bytes_ = 0;
 }
 
 void SortedSet::update_ranks() {
   if (!changes_.empty()) ranks().changed(changes_, count());
   changes_.clear();
+  noted_ = noted_bytes_ = 0;
 }
 
 // The set has just become large.
@@ -311,15 +345,20 @@ void SortedSetEdit::remove_all(const EventKind& event) {
   removed_all_ = true;
 }
 
-void SortedSetEdit::remove(const PackedStrings& sort_keys, const EventKind& event) {
-  if (is_large() && sort_keys.count() == count()) return remove_all(event);
-  for (PackedReader reader = sort_keys.reader(); !reader.done();) {
-    const std::string_view member = reader.next().substr(kScoreBytes);
+void SortedSetEdit::remove(const SortedRun& run, const EventKind& event, const VisitKey& visit) {
+  if (is_large() && run.count() == count()) {
+    for_each_key(run, visit);
+    return remove_all(event);
+  }
+  for_each_key(run, [&](std::string_view key) {
+    const std::string_view member = key.substr(kScoreBytes);
     elements_.erase_later(member);
     edit_.tell(event, member);
-  }
+    visit(key);
+    return true;
+  });
   elements_.flush();
-  if (is_large()) erase_from_index(sort_keys);
+  if (is_large()) erase_from_index(run);
 }
 
 uint64_t SortedSetEdit::remove(SortedRange range, const EventKind& event, BulkChange& change) {
@@ -332,17 +371,17 @@ uint64_t SortedSetEdit::remove(SortedRange range, const EventKind& event, BulkCh
   const bool in_portions = is_large() && !change.limited();
   const uint64_t portion_max = in_portions ? elements_.body().size_limits().portion_max : kNoLimit;
   for (bool more = true; more;) {
-    PackedStrings portion;
+    SortedRun portion(range.reverse);
     bool allowed = true;
     for_each(range, [&](std::string_view member, double score) {
       allowed = change.count(member);
-      portion.add(Joined(score_bytes(score), member));
+      portion.add(member, score);
       return allowed && portion.count() < portion_max;
     });
     if (!allowed) return 0;
-    remove(portion, event);
+    remove(portion, event, [](std::string_view) { return false; });
     if (removed_all_) return count_before;
-    more = portion.count() == portion_max;
+    more = portion.count() == portion_max && !elements_.keys().failed();
     if (more) update_ranks();
     range.limit -= portion.count();
     if (more && is_large_share(range)) {
@@ -366,19 +405,20 @@ void SortedSetEdit::remove_large_share(SortedRange range, const EventKind& event
   std::string first;
   std::string last;
   for (bool more = true; more;) {
-    PackedStrings portion;
-    size_t last_at = 0;
+    SortedRun portion(false);
     for_each(range, [&](std::string_view member, double score) {
-      last_at = portion.add(Joined(score_bytes(score), member));
+      portion.add(member, score);
       return portion.count() < portion_max;
     });
     if (portion.count() == 0) break;
-    if (first.empty()) first = portion.at(0);
-    last = portion.at(last_at);
-    for (PackedReader reader = portion.reader(); !reader.done();) {
-      edit_.tell(event, reader.next().substr(kScoreBytes));
-    }
-    erase_run(portion, last);
+    if (first.empty()) first = portion.first();
+    last = portion.last();
+    for_each_key(portion, [&](std::string_view key) {
+      edit_.tell(event, key.substr(kScoreBytes));
+      return true;
+    });
+    erase_run(portion);
+    if (elements_.keys().failed()) return;
     more = portion.count() == portion_max;
     range.limit -= portion.count();
   }

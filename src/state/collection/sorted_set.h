@@ -42,6 +42,35 @@ struct SortedRange {
 inline constexpr uint64_t kSortedElementRows = 3;
 inline constexpr size_t kSortedElementBytes = kChangeOverhead + 2 * kScoreBytes;
 
+// Consecutive elements of a sorted set. If their sort keys take much memory, it holds only the
+// first few of them, and SortedSet::for_each_key() finds the others again.
+class SortedRun {
+ public:
+  // `reverse`: the elements come in descending order.
+  explicit SortedRun(bool reverse) : reverse_(reverse) {}
+
+  void add(std::string_view member, double score);
+  uint64_t count() const { return count_; }
+  // Of the sort keys, without and with their lengths.
+  uint64_t key_bytes() const { return key_bytes_; }
+  uint64_t packed_bytes() const { return packed_bytes_; }
+  // Sort keys, in the order of add(). There must be an element.
+  std::string_view first() const { return held_.at(0); }
+  std::string_view last() const { return is_held() ? held_.at(last_at_) : last_; }
+
+ private:
+  friend class SortedSet;
+  bool is_held() const { return held_.count() == count_; }
+
+  bool reverse_;
+  uint64_t count_ = 0;
+  uint64_t key_bytes_ = 0;
+  uint64_t packed_bytes_ = 0;
+  PackedStrings held_;
+  size_t last_at_ = 0;  // in `held_`
+  std::string last_;    // unless all are held
+};
+
 class SortedSet {
  public:
   // See Elements about `stored`.
@@ -89,14 +118,17 @@ class SortedSet {
   void finish_filling();
 
  protected:
+  // The sort keys of a run, until `visit` returns false. It may remove the element that it gets.
+  using VisitKey = FunctionRef<bool(std::string_view sort_key)>;
+  void for_each_key(const SortedRun& run, const VisitKey& visit);
   // `old` is what find() returned.
   void put(std::string_view member, double score, std::optional<double> old);
   // Adds or erases the row that gives an element of a large set its order.
   void index(std::string sort_key, bool present);
   // Erases those rows of consecutive elements, which may be in descending order.
-  void erase_from_index(const PackedStrings& sort_keys);
-  // The same for many in ascending order, up to `last`. It updates the ranks.
-  void erase_run(const PackedStrings& sort_keys, std::string_view last);
+  void erase_from_index(const SortedRun& run);
+  // The same for many in ascending order. It updates the ranks.
+  void erase_run(const SortedRun& run);
   // Call this after all changes of a command. Until then, ranks may be those from before.
   void update_ranks();
   bool is_whole(const SortedRange& range);
@@ -114,6 +146,8 @@ class SortedSet {
   void note_rank_change(std::string sort_key, int64_t difference);
 
   std::vector<Ranks::Change> changes_;
+  uint64_t noted_ = 0;        // changes since update_ranks(), before they were summarized
+  uint64_t noted_bytes_ = 0;  // of the keys that are not summarized
 };
 
 // For writes. Tells of each change. Call finish() at the end.
@@ -126,9 +160,9 @@ class SortedSetEdit : public SortedSet {
            const EventKind& event = events::kZAdd);
   // Returns whether the member existed.
   bool remove(std::string_view member, const EventKind& event = events::kZRem);
-  // Removes consecutive elements, given by their sort keys. If these are all of a large set,
-  // this is one event without an element.
-  void remove(const PackedStrings& sort_keys, const EventKind& event);
+  // If the run is all of a large set, this is one event without an element. `visit` gets the sort
+  // keys, and returns false if it needs no more.
+  void remove(const SortedRun& run, const EventKind& event, const VisitKey& visit);
   // The same for a range, unless it is too much for `change`. Returns how many elements it removed.
   uint64_t remove(SortedRange range, const EventKind& event, BulkChange& change);
 

@@ -21,6 +21,11 @@ std::optional<LargeCollection> read_large(std::string_view stored) {
   return collection;
 }
 
+uint64_t count_of_stored(std::string_view stored) {
+  const std::optional<LargeCollection> large = read_large(stored);
+  return large ? large->count : static_cast<uint8_t>(stored.at(kSmallCountEnd - 1));
+}
+
 std::string write_large(const LargeCollection& collection, size_t more_bytes) {
   std::string stored(1, kLarge);
   append_body_id(stored, collection.body);

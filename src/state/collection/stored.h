@@ -24,6 +24,11 @@ inline constexpr size_t kSmallBytesMax = 2048;
 inline constexpr char kSmall = 0;
 inline constexpr char kLarge = 1;
 
+// The content of every small collection begins with the number of its elements, in one byte.
+inline constexpr size_t kSmallCountEnd = 2;
+// Only elements follow these bytes.
+inline constexpr size_t kSmallHeadBytesMax = 12;
+
 struct LargeCollection {
   EventId body;
   uint64_t count = 0;
@@ -32,6 +37,8 @@ struct LargeCollection {
 
 // nullopt for a small collection.
 std::optional<LargeCollection> read_large(std::string_view stored);
+// The number of elements.
+uint64_t count_of_stored(std::string_view stored);
 // The result has room for `more_bytes` of `rest`.
 std::string write_large(const LargeCollection& collection, size_t more_bytes = 0);
 

@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "state/collection/due_work.h"
 #include "state/collection/row_batch.h"
+#include "state/memory/portions.h"
+#include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {
 namespace {
@@ -121,7 +123,7 @@ void StreamGroup::save() {
     row.varint(cached.consumer.seen);
     row.varint(cached.consumer.active);
     row.varint(cached.consumer.pending);
-    row.raw(cached.consumer.name);
+    row.raw(cached.lacks_name ? stored_name_of(number) : cached.consumer.name);
     body_.put(kGroupRows, consumer_row(kConsumers, number), value);
   }
 }
@@ -177,8 +179,24 @@ StreamGroup::Cached& StreamGroup::cached(uint32_t number) {
   consumer.active = reader.varint();
   consumer.pending = reader.varint();
   CHECK(reader.ok(), "a consumer that cannot be read");
-  consumer.name = reader.rest();
+  // One command may take entries from any number of consumers.
+  constexpr size_t kKeptNameBytesMax = 128;
+  found->second.lacks_name = reader.rest().size() > kKeptNameBytesMax;
+  if (!found->second.lacks_name) consumer.name = reader.rest();
   return found->second;
+}
+
+std::string StreamGroup::stored_name_of(uint32_t consumer) {
+  const UnpaidReads unpaid(body_.keys());
+  ByteReader reader(body_.find(kGroupRows, consumer_row(kConsumers, consumer)).value_or(""));
+  for (int number = 0; number < 3; ++number) reader.varint();  // seen, active, pending
+  return std::string(reader.rest());
+}
+
+const StreamConsumer& StreamGroup::consumer(uint32_t number) {
+  Cached& entry = cached(number);
+  if (std::exchange(entry.lacks_name, false)) entry.consumer.name = stored_name_of(number);
+  return entry.consumer;
 }
 
 StreamConsumer& StreamGroup::edit_consumer(uint32_t number) {
@@ -324,19 +342,40 @@ void StreamGroup::release(StreamId id, uint64_t deliveries) {
   put_pending(id, {.consumer = kNoConsumer, .deliveries = deliveries});
 }
 
-std::vector<StreamId> StreamGroup::find_idle(Stream& stream, UnixMillis now, uint64_t idle_ms,
-                                             uint64_t most) {
+StreamGroup::Idle StreamGroup::find_idle(Stream& stream, UnixMillis now, uint64_t idle_ms,
+                                         uint64_t most) {
   need_time_index();
-  std::vector<StreamId> ids;
+  Idle idle;
   for_each_maybe_idle(now, idle_ms, [&](StreamId id) {
     if (stream.contains(id)) {
-      ids.push_back(id);
+      if (idle.count++ < kPortionBytesMax / kStreamIdBytes) idle.first.push_back(id);
     } else if (const std::optional<PendingEntry> entry = find_pending(id)) {
       erase_time_row(id, *entry);  // otherwise every later search would pass it again
     }
-    return ids.size() < most;
+    return idle.count < most;
   });
-  return ids;
+  return idle;
+}
+
+// A claimed entry moves within the index by time, and gets a new rank there.
+void StreamGroup::claim_idle(Stream& stream, const Idle& idle,
+                             const FunctionRef<void(StreamId)>& claim) {
+  const uint64_t first_new_rank = next_rank_;
+  for (const StreamId id : idle.first) claim(id);
+  uint64_t left = idle.count - idle.first.size();
+  if (left == 0) return;
+  UnpaidReads unpaid(body_.keys());
+  const Joined prefix = row(kPendingByTime);
+  body_.for_each(kGroupRows, prefix, [&](std::string_view key, std::string_view) {
+    if (!key.starts_with(prefix)) return false;
+    const uint64_t rank = get_u64_be(key.data() + prefix.view().size() + sizeof(UnixMillis));
+    const StreamId id = stream_id_in(key.substr(key.size() - kStreamIdBytes));
+    if (rank >= first_new_rank || !stream.contains(id)) return true;
+    return unpaid.except([&] {
+      claim(id);
+      return --left > 0 && !body_.keys().failed();
+    });
+  });
 }
 
 void StreamGroup::for_each_maybe_idle(UnixMillis now, uint64_t idle_ms,

@@ -78,8 +78,9 @@ class StreamGroup {
   uint32_t add_consumer(std::string_view name, UnixMillis now);
   // Removes its pending entries too, which takes time for each of them.
   void remove_consumer(uint32_t consumer);
-  // To change one, use edit_consumer(). Valid until the consumer is removed.
-  const StreamConsumer& consumer(uint32_t number) { return cached(number).consumer; }
+  // To change one, use edit_consumer(), whose result may lack the name. Valid until the consumer is
+  // removed.
+  const StreamConsumer& consumer(uint32_t number);
   StreamConsumer& edit_consumer(uint32_t number);
   // In the order of names.
   using VisitConsumer = FunctionRef<void(uint32_t number, const StreamConsumer& consumer)>;
@@ -102,19 +103,29 @@ class StreamGroup {
   void release(StreamId id, uint64_t deliveries);
   uint64_t released() { return has_time_index() ? consumer(kNoConsumer).pending : 0; }
   // For writes: pending entries that are in the stream and have been idle for so long, the longest
-  // first. `most` must be positive.
-  std::vector<StreamId> find_idle(Stream& stream, UnixMillis now, uint64_t idle_ms, uint64_t most);
+  // first. If they are many, only the first ones are held.
+  struct Idle {
+    uint64_t count = 0;
+    std::vector<StreamId> first;
+  };
+  // `most` must be positive.
+  Idle find_idle(Stream& stream, UnixMillis now, uint64_t idle_ms, uint64_t most);
+  // `claim` must call put_pending() for its entry.
+  void claim_idle(Stream& stream, const Idle& idle, const FunctionRef<void(StreamId)>& claim);
   // For reads: the entries that find_idle() would consider, until `visit` returns false.
   void for_each_maybe_idle(UnixMillis now, uint64_t idle_ms,
                            const FunctionRef<bool(StreamId)>& visit);
 
   // Call this after changes.
   void save();
+  // A group that is kept for long can give up its name, which it only needs for save().
+  void set_name(std::string name) { name_.swap(name); }
 
  private:
   struct Cached {
     StreamConsumer consumer;
     bool changed = false;
+    bool lacks_name = false;  // it is long, and nobody has asked for it
   };
 
   StreamGroup(Body& body, std::string_view name) : body_(body), name_(name) {}
@@ -123,6 +134,7 @@ class StreamGroup {
   Joined consumer_row(char part, uint32_t consumer) const;
   Joined pending_row_of(uint32_t consumer, StreamId id) const;
   Cached& cached(uint32_t number);
+  std::string stored_name_of(uint32_t consumer);
   bool has_time_index() const { return next_rank_ != 0; }
   void need_time_index();
   Joined time_row(StreamId id, const PendingEntry& entry) const;

@@ -2,15 +2,23 @@
 
 #include <algorithm>
 
+#include "state/memory/unpaid_reads.h"
+
 namespace kvorum::command {
 
-StreamReferences::StreamReferences(Stream& stream, ReferencePolicy policy) : policy_(policy) {
+StreamReferences::StreamReferences(Stream& stream, ReferencePolicy policy)
+    : stream_(stream), policy_(policy) {
   if (policy == ReferencePolicy::kKeep) return;
-  StreamGroup::for_each(stream, [this](std::string_view, StreamGroup& group) {
+  uint64_t position = 0;
+  StreamGroup::for_each(stream, [&](std::string_view, StreamGroup& group) {
     if (policy_ == ReferencePolicy::kRespect) {
       removable_max_ = std::min(removable_max_, group.last());
     }
-    if (group.pending() > 0) holders_.push_back({group});
+    if (group.pending() > 0) {
+      holders_.push_back({group, position});
+      holders_.back().group.set_name({});
+    }
+    ++position;
   });
 }
 
@@ -27,9 +35,19 @@ bool StreamReferences::prepare_removal(StreamId id) {
 }
 
 void StreamReferences::save() {
-  for (Holder& holder : holders_) {
-    if (holder.changed) holder.group.save();
-  }
+  if (std::ranges::none_of(holders_, &Holder::changed)) return;
+  const UnpaidReads unpaid(stream_.body().keys());
+  uint64_t position = 0;
+  auto holder = holders_.begin();
+  StreamGroup::for_each(stream_, [&](std::string_view name, StreamGroup&) {
+    if (holder == holders_.end() || holder->position != position++) return;
+    if (holder->changed) {
+      holder->group.set_name(std::string(name));
+      holder->group.save();
+      holder->group.set_name({});
+    }
+    ++holder;
+  });
 }
 
 uint64_t trim_stream(StreamEdit& stream, const StreamTrim& rule, ReferencePolicy policy) {

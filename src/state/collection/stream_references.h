@@ -29,10 +29,12 @@ class StreamReferences {
 
  private:
   struct Holder {
-    StreamGroup group;
+    StreamGroup group;      // without its name, which may be long
+    uint64_t position = 0;  // among all groups
     bool changed = false;
   };
 
+  Stream& stream_;
   const ReferencePolicy policy_;
   StreamId removable_max_ = kStreamIdMax;
   std::vector<Holder> holders_;  // the groups with pending entries

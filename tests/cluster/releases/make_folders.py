@@ -13,6 +13,9 @@ release reported it:
               had shortened the log. From feature level 9 on
     overfull  a node that ended at every start, because the 40 copies of a hash in its log fit
               neither its disk nor its memory. Only at feature level 10; making it needs root
+
+With the further argument `sorts` and version 1.1, it makes <commit>-sorts.tar.xz, which also needs
+root. It has a folder for each of SORTS, whose node ended at every start.
 """
 
 import json
@@ -23,12 +26,15 @@ import tarfile
 import tempfile
 
 from tests.clients import harness
+from tests.cluster.largest.working_memory_test import small_node
 from tests.cluster.releases import writes
 from tests.cluster.releases.content import OPTIONS, content
 from tests.cluster.space_test import capped_cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 NOT_LOGGED = {"migrate"}  # it logs a DEL
+# Of a list with 1,000 times the ids 2 and 1, whose pages have 1 MiB and differ at their end.
+SORTS = {"get": "SORT ids GET page:* STORE sorted", "by": "SORT ids BY page:* ALPHA STORE sorted"}
 
 
 class Recorder(harness.Client):
@@ -106,10 +112,23 @@ def make_overfull(out):
                 client.call("HSET", "source", field, b"0123456789" * 5000)
             copies = [harness.encode("COPY", "source", f"copy{number}") for number in range(40)]
             client.send_raw(b"".join(copies))
-            for start in (lambda: None, node.launch):
-                start()
-                harness.wait_until(lambda: not node.running(), "the node ends", 300)
-        shutil.copytree(node.folder / "data", out / "overfull")
+            copy_after_two_ends(node, out / "overfull")
+
+
+def make_sort(out, name):
+    with small_node() as (node, client):
+        for page in (b"1", b"2"):
+            client.call("SET", b"page:" + page, page.rjust(1 << 20))
+        client.call("RPUSH", "ids", *[2, 1] * 1000)
+        client.send_raw(harness.encode(*SORTS[name].split()))
+        copy_after_two_ends(node, out / name)
+
+
+def copy_after_two_ends(node, target):
+    for start in (lambda: None, node.launch):
+        start()
+        harness.wait_until(lambda: not node.running(), "the node ends", 300)
+    shutil.copytree(node.folder / "data", target)
 
 
 def stored(member):
@@ -118,16 +137,21 @@ def stored(member):
     return None if pathlib.PurePath(member.name).name in ("reserve", "LOCK") else member
 
 
-def main(commit):
+def main(commit, *only):
     with tempfile.TemporaryDirectory() as folder:
         out = pathlib.Path(folder)
-        for name in ("kept", "flushed", "copying"):
-            make(out, name)
-        make_overfull(out)
-        with tarfile.open(HERE / f"{commit}.tar.xz", "w:xz") as archive:
+        if only:
+            harness.VERSIONS.clear()  # version 1.1 lacks this option
+            for name in SORTS:
+                make_sort(out, name)
+        else:
+            for name in ("kept", "flushed", "copying"):
+                make(out, name)
+            make_overfull(out)
+        with tarfile.open(HERE / f"{'-'.join([commit, *only])}.tar.xz", "w:xz") as archive:
             for path in sorted(out.iterdir()):
                 archive.add(path, path.name, filter=stored)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1]) if len(sys.argv) == 2 else sys.exit(__doc__)
+    main(*sys.argv[1:]) if sys.argv[1:] and sys.argv[2:] in ([], ["sorts"]) else sys.exit(__doc__)

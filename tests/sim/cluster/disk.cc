@@ -116,8 +116,8 @@ class MutatedWal final : public storage::Wal {
     return outcome;
   }
   bool begin_sync() override { return wal_->begin_sync(); }
-  Status sync() override {
-    Status synced = wal_->sync();
+  Result<storage::AppendOutcome> sync() override {
+    Result<storage::AppendOutcome> synced = wal_->sync();
     for (const raft::EntryPtr& entry : std::exchange(logged_, {})) on_logged_(*entry);
     return synced;
   }

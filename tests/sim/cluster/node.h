@@ -182,7 +182,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   void events(std::shared_ptr<const replica::LiveEvents> events) override;
   void read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) override;
   void events_skipped() override;
-  void published(std::string channel, std::string message, bool shard) override;
+  void published(std::vector<command::ScriptMessage> messages) override;
   void applied_moved(raft::Index index) override;
   void slow(replica::SlowNote) override {}
 

@@ -35,10 +35,11 @@ void Node::events_skipped() {
   if (loops() != nullptr) loops()->gateway().events_skipped();
 }
 
-void Node::published(std::string channel, std::string message, bool shard) {
-  simulation_.writes().scripts().published(id_, incarnation_, message);
-  if (loops() != nullptr)
-    loops()->gateway().published(std::move(channel), std::move(message), shard);
+void Node::published(std::vector<command::ScriptMessage> messages) {
+  for (const command::ScriptMessage& message : messages) {
+    simulation_.writes().scripts().published(id_, incarnation_, message.text);
+  }
+  if (loops() != nullptr) loops()->gateway().published(std::move(messages));
 }
 
 void Node::read_granted(uint32_t loop, uint64_t context, bool granted, raft::Index index) {

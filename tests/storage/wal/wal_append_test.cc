@@ -390,6 +390,37 @@ TEST_F(WalAppend, WriteThatCantBeTakenBackIsFatal) {
   EXPECT_FALSE(try_append(wal(), {make_entry(1, 2)}));
 }
 
+// As on a file system that copies on write. The fault file system loses what a failed sync had.
+TEST_F(WalAppend, FrameIsWrittenAgainAfterASyncHasFoundTheDiskFull) {
+  for (const bool direct : {false, true}) {
+    log_.wal.reset();
+    files_ = FaultFileSystem();
+    files_.allow_direct_writes(direct);
+    open();
+    append(wal(), {make_entry(1, 1)});
+    const std::array entries{make_entry(1, 2, std::string(3000, 'x'))};
+    files_.fail(Operation::kSync, 1, ENOSPC);
+    ASSERT_TRUE(wal().write(std::array{WalBatch{{}, entries}}));
+    EXPECT_EQ(wal().sync().value(), AppendOutcome::kDiskFull);
+    files_.fail(Operation::kWrite, 1, ENOSPC);
+    EXPECT_EQ(wal().sync().value(), AppendOutcome::kDiskFull);
+    EXPECT_TRUE(wal().compact(raft::Index(1)));
+    EXPECT_EQ(wal().sync().value(), AppendOutcome::kWritten);
+    files_.crash(1);
+    EXPECT_EQ(reopened().entries[2].second, std::string(3000, 'x'));
+  }
+}
+
+TEST_F(WalAppend, WriteWithoutRoomToTakeItBackIsCompletedByTheSync) {
+  open();
+  append(wal(), {make_entry(1, 1)});
+  files_.fail(Operation::kWrite, 1, ENOSPC);
+  files_.fail(Operation::kWrite, 2, ENOSPC);
+  append(wal(), {make_entry(1, 2, std::string(3000, 'x'))});
+  files_.crash(1);
+  EXPECT_EQ(reopened().entries[2].second, std::string(3000, 'x'));
+}
+
 TEST_F(WalAppend, ResetFindsRoomForItsOneFrameOnAFullDisk) {
   open();
   fill(1, 3);

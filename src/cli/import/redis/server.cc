@@ -6,6 +6,7 @@
 #include "base/parse_number.h"
 #include "cli/import/redis/shards.h"
 #include "cli/subcommands.h"
+#include "net/address.h"
 #include "resp/request_writer.h"
 
 namespace kvorum::import::redis {
@@ -32,10 +33,6 @@ std::string run_id_in(const std::string& info) {
   return id.empty() ? "?" : id;
 }
 
-bool names_own_machine(const std::string& host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
-}
-
 // `info` comes from a server on `host`.
 ReplicationState replication_in(const std::string& info, const std::string& host) {
   ReplicationState state;
@@ -56,7 +53,7 @@ ReplicationState replication_in(const std::string& info, const std::string& host
   state.detached = link != "up" || info_number(info, "master_sync_in_progress") == 1U;
   net::Address& master = state.master.emplace();
   master.host = info_text(info, "master_host");
-  if (names_own_machine(master.host) && !names_own_machine(host)) master.host = host;
+  if (net::is_loopback_host(master.host) && !net::is_loopback_host(host)) master.host = host;
   master.port = static_cast<uint16_t>(info_number(info, "master_port").value_or(0));
   return state;
 }

@@ -13,8 +13,7 @@ constexpr std::chrono::milliseconds kClaimPause{250};
 
 bool is_on_loopback(const net::Address& address) {
   const std::string& host = address.host;
-  return host.empty() || host.starts_with("127.") || host == "::1" || host == "localhost" ||
-         host == "0.0.0.0" || host == "::";
+  return host.empty() || net::is_loopback_host(host) || host == "0.0.0.0" || host == "::";
 }
 
 }  // namespace

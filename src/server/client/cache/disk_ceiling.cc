@@ -7,9 +7,6 @@ namespace kvorum::server {
 
 namespace {
 
-// The budget has so much until the disk is low (DiskWatch::room_for_budget).
-constexpr uint64_t kLastBudgetBytes = 16 << 20;
-constexpr uint64_t kWorkingBytesMin = 16 << 20;
 constexpr uint64_t kWorkingBytesMax = 1 << 30;
 // Checkpoints move the room back and forth, so a shortage outlasts its last sign.
 constexpr std::chrono::seconds kShortageLasts{3};
@@ -18,15 +15,15 @@ constexpr std::chrono::seconds kCeilingStepPeriod{1};
 }  // namespace
 
 uint64_t DiskRoom::working_bytes() const {
-  return std::clamp(file_bytes / 8, kWorkingBytesMin, kWorkingBytesMax);
+  return std::clamp(file_bytes / 8, last_bytes, kWorkingBytesMax);
 }
 
 bool DiskRoom::is_short() const {
-  return budget_bytes < kLastBudgetBytes + working_bytes();
+  return budget_bytes < last_bytes + working_bytes();
 }
 
 bool DiskRoom::is_scarce() const {
-  return budget_bytes < kLastBudgetBytes + working_bytes() / 2;
+  return budget_bytes < last_bytes + working_bytes() / 2;
 }
 
 std::optional<uint64_t> DiskCeiling::follow(Monotonic now, const command::CachePool& pool,

@@ -25,6 +25,8 @@ struct DiskRoom {
 
   uint64_t budget_bytes = std::numeric_limits<uint64_t>::max();  // see SpaceBudget::room()
   uint64_t file_bytes = 0;                                       // of the store
+  // The budget has so much until the disk is low (DiskWatch::room_for_budget).
+  uint64_t last_bytes = 16 << 20;
 };
 
 class DiskCeiling {

@@ -28,7 +28,7 @@ constexpr std::chrono::minutes kSmallDiskWarningPeriod{10};
 DiskRoom room_for_caches(const replica::NodeState& state) {
   const std::optional<command::SpaceBudget> budget = state.space.budget();
   if (!budget || !state.feature_level.load().has_redis_sizes()) return {};
-  return {budget->room(), state.store_file_bytes.load()};
+  return {budget->room(), state.store_file_bytes.load(), state.disk_floor_bytes.load() / 3 * 2};
 }
 
 }  // namespace

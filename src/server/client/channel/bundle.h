@@ -1,4 +1,4 @@
-// A bundle: the messages that the clients of one loop publish in one turn, or one of a script.
+// A bundle: the messages that the clients of one loop publish in one turn, or those of scripts.
 //
 //   messages = (shard:u8 channel:bytes text:bytes)*
 #pragma once

@@ -19,18 +19,6 @@ namespace kvorum::server {
 
 namespace setting = command::setting;
 
-namespace {
-
-// `read` gets a view that has whatever NodeState::shared_version counts.
-template <class Read>
-void look_at_shared(LocalReader& reader, const Read& read) {
-  do {
-    reader.finish_turn();  // the version is published before the applied index
-  } while (!reader.look([&read](const command::DataView& view) { read(view.rows()); }));
-}
-
-}  // namespace
-
 ClusterSettings::ClusterSettings(ClusterParts& loop)
     : loop_(loop), joins_(loop.context.node.state.joining()), log_(loop.context) {}
 
@@ -70,7 +58,7 @@ void ClusterSettings::send(const command::Settings& wanted, const Session* sessi
   FeatureLevel level;
   command::SettingsReport report;
   LoggedCommands commands;
-  look_at_shared(loop_.reader, [&](storage::View& view) {
+  loop_.reader.look_at_shared([&](storage::View& view) {
     level = view.applied_state().configuration->level;
     report = make_report(view);
     commands.clear();
@@ -205,7 +193,7 @@ void ClusterSettings::refresh() {
   if (now == read_at_ || node.state.loading.active()) return;
   read_at_ = now;
   command::Settings values;
-  look_at_shared(loop_.reader, [&](storage::View& view) {
+  loop_.reader.look_at_shared([&](storage::View& view) {
     values = pending(view);
     std::erase_if(values, [](const auto& each) { return command::is_user_setting(each.first); });
     values.merge(command::read_settings(view, /*with_users=*/false));

@@ -36,11 +36,8 @@ void ClusterShare::refresh() {
   settings_.refresh();
   const uint64_t version = loop_.context.node.state.shared_version.load();
   if (version == version_) return;
-  LocalReader& reader = loop_.reader;
-  do {
-    reader.finish_turn();  // the version is published before the applied index
-  } while (!reader.look(
-      [&](const command::DataView& view) { reporters_ = command::read_reporters(view.rows()); }));
+  loop_.reader.look_at_shared(
+      [&](storage::View& view) { reporters_ = command::read_reporters(view); });
   version_ = version;
   if (loop_.context.number != 0) return;
   dead_reporters_.look(reporters_);

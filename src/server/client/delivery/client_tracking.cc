@@ -22,6 +22,9 @@ constexpr std::string_view kChannel = "__redis__:invalidate";
 // Keys are evicted in steps, because there may be far too many after the limit was lowered.
 constexpr size_t kEvictionsMax = 100;
 
+// Changed keys that take more memory are broadcast before the turn ends.
+constexpr size_t kBroadcastBytesMax = 4 << 20;
+
 // Limits the own revisions whose changes have not passed yet. Beyond it, the writers of the oldest
 // ones are forgotten.
 constexpr size_t kOwnRevisionsMax = 100'000;
@@ -98,6 +101,11 @@ void ClientTracking::note_keys(Session& session, const std::vector<std::string_v
     if (news == News::kNone && !options.broadcast) table_.remember(session, key, seen);
   }
   evict();
+}
+
+void ClientTracking::note_unknown_reads(Session& session) {
+  const TrackingState& state = *session.tracking;
+  if (state.caching ? !state.options.opt_out : !state.options.opt_in) tell(session, {});
 }
 
 void ClientTracking::expect_reads(RunningTransaction& running) {
@@ -193,6 +201,7 @@ void ClientTracking::passed(const command::HistoryEvent& event) {
     tell(reader, keys);
   });
   expected_.changed(event.key, change);
+  if (table_.broadcast_bytes() > kBroadcastBytesMax) broadcast();
 }
 
 void ClientTracking::lost() {
@@ -211,17 +220,25 @@ void ClientTracking::everything_changed() {
 void ClientTracking::finish_turn() {
   if (!active()) return;
   evict();
+  broadcast();
+}
+
+void ClientTracking::broadcast() {
   table_.broadcast([this](Session& tracker, const std::string& keys) { tell(tracker, keys); });
 }
 
-// Every loop has its own table and an equal share of the limit.
+// Every loop has its own table and an equal share of the limits.
 void ClientTracking::evict() {
+  const auto tell_key = [this](Session& reader, std::string_view key) {
+    tell(reader, array_of_key(key));
+  };
+  const uint64_t bytes_max = pending_bytes_max_of(loop_.config()) / 2 / loop_.loops.size();
+  while (table_.key_bytes() > bytes_max) table_.evict(0, 1, splitmix64(random_), tell_key);
   const uint64_t limit = loop_.config().tracking.table_max_keys;
   if (limit == 0) return;
   const uint64_t keys_max = std::max<uint64_t>(limit / loop_.loops.size(), 1);
-  if (table_.keys() <= keys_max) return;
-  table_.evict(keys_max, kEvictionsMax, splitmix64(random_),
-               [this](Session& reader, std::string_view key) { tell(reader, array_of_key(key)); });
+  if (table_.keys() > keys_max)
+    table_.evict(keys_max, kEvictionsMax, splitmix64(random_), tell_key);
 }
 
 void ClientTracking::tell(Session& tracker, const std::string& keys) {
@@ -270,7 +287,7 @@ void ClientTracking::write(Session& receiver, const std::string& keys) {
   } else {
     writer.raw(keys);
   }
-  output_.check(receiver);
+  output_.check_message(receiver);
 }
 
 void ClientTracking::count(LoopStats& stats) const {

@@ -52,6 +52,8 @@ class ClientTracking {
                  EventId seen);
   // The same for keys that count as read.
   void note_keys(Session& session, const std::vector<std::string_view>& keys, EventId seen);
+  // The same for keys that are not known. The session is told to forget all that it has cached.
+  void note_unknown_reads(Session& session);
   // These commands are about to be added to a batch, and note_read() follows with their reply.
   void expect_reads(RunningTransaction& running);
   // The reply to a write, or to a whole transaction, is in the output.
@@ -88,6 +90,7 @@ class ClientTracking {
   News news_of(Session& session, std::string_view key, EventId seen);
   News news_of_expected(Session& session, std::string_view key, ExpectedReads::Key& expected,
                         EventId seen);
+  void broadcast();
   void evict();
 
   // `keys` is a RESP array of keys; empty for all keys.

@@ -182,7 +182,7 @@ void Subscribers::send(const Subscription& subscription, std::string_view channe
     connection.send_common(message);
     connection.out().append("\r\n");
   }
-  output_.check(session);
+  output_.check_message(session);
 }
 
 void write_message(const Subscription& subscription, std::string_view channel,

@@ -60,6 +60,15 @@ void Answers::account(Session& session, const Call& call, std::string_view reply
   }
 }
 
+void Answers::send_of_write(Session& session, const WriteReply& reply) {
+  const bool is_alone = reply.buffer != nullptr && reply.buffer->data() == reply.bytes.data() &&
+                        reply.buffer->size() == reply.bytes.size();
+  if (!is_alone || reply.bytes.size() <= reply_bytes_max(context_.config())) {
+    return send(session, std::string_view(reply.bytes));
+  }
+  session.connection->send_shared(net::SharedBytes(reply.owner, reply.buffer));
+}
+
 void Answers::measure_request(const Session& session, const Call& call) const {
   const size_t bytes = session.input.command_end - session.input.next;
   if (!reaches_threshold(bytes, context_.config().commandlog.request_bytes)) return;
@@ -105,6 +114,10 @@ void Answers::account_scripts(Session& session, const command::ScriptTrace& trac
       tracking_.note_keys(session, {call.declared_keys.begin(), call.declared_keys.end()}, seen);
     }
   }
+  if (trace.calls_without_arguments > 0 && node_.monitors.load(std::memory_order_relaxed) > 0) {
+    monitors_.show_omitted(trace.calls.back().database, trace.calls_without_arguments);
+  }
+  if (trace.lacks_reads && session.tracking != nullptr) tracking_.note_unknown_reads(session);
 }
 
 void end_caching(Session& session, const command::CommandSpec* spec) {

@@ -12,6 +12,7 @@
 #include "server/client/dispatch/call.h"
 #include "server/client_memory.h"
 #include "server/session/loop_context.h"
+#include "server/session/write_target.h"
 
 namespace kvorum::server {
 
@@ -66,6 +67,8 @@ class Answers {
     }
     session.connection->send(std::string(std::forward<Text>(reply)));
   }
+  // The same, but an oversized reply is not copied if its batch has no other.
+  void send_of_write(Session& session, const WriteReply& reply);
 
   // For COMMANDLOG. account() measures the replies that it gets. The call of a later reply may
   // lack its arguments.

@@ -237,8 +237,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
     return std::string(is_write(spec) ? replica::kDamagedReadOnly : why_view_is_lost(node_.state));
   }
   if (is_write(spec) && !runs_script(spec) &&
-      !disk_admits(node_.state, spec, call.args, session.transaction.open)) {
-    return std::string(kNoSpace);
+      !disk_admits(node_.state, call.args, has_flag(spec, command::kFlagDenyOom))) {
+    return std::string(why_writes_are_refused(node_.state));
   }
   if (session.protocol == resp::Protocol::kResp2 && session.subscribed() &&
       !spec.rules.while_subscribed) {

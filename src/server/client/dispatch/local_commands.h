@@ -30,12 +30,17 @@ class LocalCommands {
   // wait for it.
   void publish(Session& session, const Call& call);
   // Runs a command that was read earlier. `request`: see ClientContext.
-  void run_queued(Session& session, const QueuedCommand& queued, std::string& out,
+  void run_queued(Session& session, const QueuedCommand& queued, resp::ReplyWriter reply,
                   uint64_t request = 0);
+  // For one of several replies that are held together, as those of a transaction. They share the
+  // limit, but a short one always fits. The earlier ones are in `out`, or have `elsewhere` bytes.
+  resp::ReplyWriter shared_writer(const Session& session, std::string& out,
+                                  size_t elsewhere = 0) const;
 
   // Adds a request that is kDue.
   static void enqueue(Session& session, OpenRequest::Local local);
-  void run_due(Session& session, uint64_t number);
+  // Returns the size of its reply. `earlier`: that of the replies that are held with it.
+  size_t run_due(Session& session, uint64_t number, size_t earlier);
 
  private:
   const ClientContext::LoopParts parts_;

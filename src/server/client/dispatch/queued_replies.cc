@@ -92,10 +92,11 @@ void QueuedReplies::go_back(Session& session, uint64_t pop) {
 void QueuedReplies::run_due(Session& session, uint64_t from) {
   RequestQueue& queue = session.requests;
   if (!queue.has_open_local()) return;
+  size_t bytes = 0;
   for (uint64_t number = from; number < queue.end(); ++number) {
     OpenRequest& request = queue.at(number);
     if (request.state == RequestState::kInBatch) return;
-    if (request.state == RequestState::kDue) locals_.run_due(session, number);
+    if (request.state == RequestState::kDue) bytes += locals_.run_due(session, number, bytes);
   }
 }
 
@@ -155,7 +156,7 @@ void QueuedReplies::send(Session& session, OpenRequest& request, const WriteTarg
 
 void QueuedReplies::send_plain(Session& session, const WriteTarget& target,
                                const WriteReply& reply) {
-  if (!target.silent) answers_.send(session, std::string_view(reply.bytes));
+  if (!target.silent) answers_.send_of_write(session, reply);
   if (reply.riders != nullptr && !target.transaction) {
     riders_.account(session, reply);
   } else {

@@ -7,6 +7,17 @@
 #include "server/client/disk_admission.h"
 
 namespace kvorum::server {
+namespace {
+
+// The raft stage refuses the writes of a read-only node, with the right reason.
+bool disk_admits_script(const replica::NodeState& state, const command::ScriptTrace& tried,
+                        const Call& call) {
+  if (state.read_only.load()) return true;
+  return disk_admits(state, call.args, tried.denies_oom) &&
+         (!state.refuses_writes() || has_room_to_log(state));
+}
+
+}  // namespace
 
 // A read has to wait for the writes before it, and perhaps for a read point. A script that has
 // written before is spared both if it can be. Nor should stale data make it decide not to write.
@@ -67,7 +78,7 @@ Verdict ScriptCommands::try_as_read(Session& session, const Call& call) {
     return reads_.finish(session, call, tried);
   }
   reads_.take_back(tried);
-  const bool admitted = disk_admits(node_.state, trace_, call.args);
+  const bool admitted = disk_admits_script(node_.state, trace_, call);
   trace_.begin(false);
   if (need == Need::kStore) return store(session, call);
   return admitted ? writes_.run(session, call) : answers_.refuse_when_idle(session, call, kNoSpace);
@@ -111,7 +122,7 @@ void ScriptCommands::send_long(Session& session, const Call& call,
   for (std::string_view arg : call.args) bytes += arg.size() + sizeof(uint32_t);
   const std::string_view too_long =
       length_refusal(bytes, context_.config(), node_.state.feature_level.load());
-  if (!too_long.empty() || !disk_admits(node_.state, tried, call.args)) {
+  if (!too_long.empty() || !disk_admits_script(node_.state, tried, call)) {
     answers_.refuse(session, call, too_long.empty() ? kNoSpace : too_long);
     return;
   }

@@ -53,7 +53,10 @@ void TransactionReplies::finish(Session& session, RunningTransaction running,
 }
 
 void TransactionReplies::local_replied(Session& session, std::string_view reply) {
-  session.running->reply.append(reply);
+  const size_t before = session.running->reply.size();
+  resp::ReplyWriter writer = locals_.shared_writer(session, session.running->reply);
+  writer.raw(reply);
+  refuse_if_too_long(writer, before);
   if (assemble(session)) session.end_skipping();
 }
 
@@ -79,7 +82,7 @@ bool TransactionReplies::assemble(Session& session) {
     std::string dropped;
     std::string& out = session.silent() ? dropped : running.reply;
     if (running.local_replies.empty()) {
-      locals_.run_queued(session, queued, out);
+      locals_.run_queued(session, queued, locals_.shared_writer(session, out));
     } else {
       out.append(running.local_replies[running.next_local_reply++]);
     }

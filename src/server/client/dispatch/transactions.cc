@@ -179,7 +179,13 @@ bool Transactions::has_room(Session& session) {
 
 // Why a transaction that writes cannot be sent; empty if it can.
 std::string Transactions::send_refusal(const Session& session) const {
-  if (!disk_admits(context_.node.state, session.transaction)) return "NOSPACE the disk is full";
+  const bool denies_oom = std::ranges::any_of(session.transaction.commands, [](const auto& queued) {
+    return has_flag(*queued.spec, command::kFlagDenyOom | command::kFlagScript);
+  });
+  if (!disk_admits(context_.node.state, session.transaction.bytes + session.watched.bytes(),
+                   denies_oom)) {
+    return "NOSPACE the disk is full";
+  }
   const std::string_view too_long =
       length_refusal(session.transaction.bytes + session.watched.bytes(), context_.config(),
                      context_.feature_level());

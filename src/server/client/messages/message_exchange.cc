@@ -67,12 +67,11 @@ void MessageExchange::post_in_order(uint32_t loop, std::function<void()> task) {
 
 // In a cluster, an entry with a script is the first of its transaction, so all members give its
 // messages the same number.
-void MessageExchange::post_from_script(const ChannelMessage& message) {
+void MessageExchange::post_from_script(std::string messages) {
   Bundle bundle{{kLogSource, applied_index_.load() + 1},
-                {},
+                std::move(messages),
                 node_.clock.monotonic(),
                 node_.state.applied_index.load()};
-  append_message(bundle.messages, message);
   if (!(orders() && meshed_.load()) && script_messages_.load() == 0) {
     return post_delivery(std::move(bundle), nullptr);
   }

@@ -46,7 +46,7 @@ class MessageExchange final : public Stage {
   // Runs `task` on a loop, behind the deliveries so far.
   void post_in_order(uint32_t loop, std::function<void()> task);
   // For the applier. It reports an index after the messages up to that entry.
-  void post_from_script(const ChannelMessage& message);
+  void post_from_script(std::string messages);
   void post_applied(raft::Index index);
 
   // For loop 0 only, from here on. True: the message is on its way to the other members, and the

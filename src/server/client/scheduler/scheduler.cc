@@ -190,11 +190,19 @@ void Scheduler::retry(uint32_t slot) {
 void Scheduler::changed(const command::HistoryEvent& event) {
   keys_.changed(event, woken_);
   if (names_.watches() == 0) return;
+  std::set<uint32_t> with_gap;
   names_.notify(event.key, [&](Subscription& name) {
     const Wait& wait = waits_.at(name.session->slot);
     CHECK(wait.waiter != nullptr, "a name has outlived its wait");
-    if (wait.waiter->take(name, event)) woken_.insert(name.session->slot);
+    if (event.abridged) {
+      with_gap.insert(name.session->slot);
+    } else if (wait.waiter->take(name, event)) {
+      woken_.insert(name.session->slot);
+    }
   });
+  // Only now, because it removes their names.
+  for (const uint32_t slot : with_gap) waits_.at(slot).waiter->note_gap();
+  woken_.merge(with_gap);
 }
 
 void Scheduler::note_gap() {

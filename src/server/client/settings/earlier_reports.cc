@@ -8,6 +8,7 @@
 #include "base/replace_file.h"
 #include "command/acl/user.h"
 #include "command/shared/cache_reports.h"
+#include "command/shared/stored_options.h"
 #include "server/client/settings/option_settings.h"
 
 namespace kvorum::server {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "command/acl/user.h"
+#include "command/shared/stored_options.h"
 #include "config/options.h"
 #include "config/secrets.h"
 
