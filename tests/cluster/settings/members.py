@@ -54,7 +54,8 @@ class Members(Cluster):
         for name, value in ({"server.request-timeout-ms": "30000"} | node.options).items():
             node.extra += [f"--{name}", value]
         node.start()
-        self.settle(node, *self.nodes)
+        # Only a write that finds a leader is sure to follow the node's options in the log.
+        self.settle(node, node, *self.nodes)
         return node
 
     def settle(self, *nodes):
