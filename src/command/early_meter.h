@@ -20,8 +20,7 @@ class EarlyMeter final : public Meter {
   using Meter::Meter;
 
   void begin_write() override;
-  // Also for each command of a script.
-  void begin_command(const CommandSpec& spec, bool in_script);
+  void begin_command(const CommandSpec& spec, bool in_script) override;
   bool end_write(Keyspace& keys) override;
   uint64_t room_left() const override { return UINT64_MAX; }
 

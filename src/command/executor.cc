@@ -295,7 +295,6 @@ void Executor::begin_part(storage::Transaction& transaction, Keyspace& keys, boo
   lacked_space_ = false;
   users_version_.reset();
   keys.script().meter = meter_;
-  if (meter_ == &early_meter_) keys.script().early_meter = &early_meter_;
   keys.script().messages = collects_messages_ ? &messages_ : nullptr;
   keys.script().trace = has_client ? &trace_ : nullptr;
   if (!has_client) keys.ignore_misses();
@@ -310,18 +309,14 @@ bool Executor::ends_part(Keyspace& keys) const {
 // The item's node has checked it, but perhaps against users that have changed since. Batches
 // without an identity are the leader's own.
 bool Executor::is_allowed(const BatchReader& reader, Keyspace& keys, resp::ReplyWriter& reply) {
-  const auto* command = std::get_if<BatchCommand>(&item_);
-  const auto* transaction = std::get_if<BatchTransaction>(&item_);
-  if (command == nullptr && transaction == nullptr) return true;
+  if (!has_commands()) return true;
   if (!users_version_) {
     const bool has_version = reader.has_identity() && keys.feature_level().has_users_versions();
     users_version_ = has_version ? acl::users_version(keys.view()) : 0;
   }
   if (*users_version_ == 0 || users_version_ == reader.users_version()) return true;
-  const auto commands =
-      command != nullptr ? std::span(&command->args, 1) : std::span(transaction->commands);
-  for (const Args args : commands) row_of(args);  // ends the process if it is unknown
-  acl::SecondCheck checked = acl::check_again(keys, table_, reader, commands);
+  for (const Args args : commands()) row_of(args);  // ends the process if it is unknown
+  acl::SecondCheck checked = acl::check_again(keys, table_, reader, commands());
   changed_user_ = std::move(checked.script_user);
   if (changed_user_ != nullptr) keys.script().user = changed_user_.get();
   if (!checked.refusal.empty()) reply.error(checked.refusal);
@@ -354,8 +349,7 @@ void Executor::look_ahead(const BatchReader& reader, Keyspace& keys) {
 // False: the store's transaction cannot be committed.
 bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                         ReplyBuffer* replies) {
-  if (std::holds_alternative<BatchCommand>(item_) ||
-      std::holds_alternative<BatchTransaction>(item_)) {
+  if (has_commands()) {
     trace_.begin(replies != nullptr && replies->script_arguments,
                  replies != nullptr && !replies->scripts.empty());
     const uint64_t weight_before = keys.weight();
@@ -408,7 +402,7 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
     return true;
   }
   std::string error;
-  const bool is_judged = meter_ == &early_meter_ || !is_nodes_own();
+  const bool is_judged = meter_ == &early_meter_ || !is_only_in_log();
   if (is_judged) meter_->begin_write();
   if (const auto* command = std::get_if<BatchCommand>(&item_)) {
     run_command(keys, command->args, reply.buffer(), reply.protocol(), replies != nullptr);
@@ -433,35 +427,39 @@ const acl::User* Executor::user_with(std::string_view permissions) {
   return user_.get();
 }
 
+bool Executor::has_commands() const {
+  return std::holds_alternative<BatchCommand>(item_) ||
+         std::holds_alternative<BatchTransaction>(item_);
+}
+
+std::span<const std::vector<std::string_view>> Executor::commands() const {
+  if (const auto* command = std::get_if<BatchCommand>(&item_)) return {&command->args, 1};
+  if (const auto* all = std::get_if<BatchTransaction>(&item_)) return all->commands;
+  return {};
+}
+
 // What only nodes log, such as the users, has limits of its own. So whoever fills the disks can
 // still be locked out.
-bool Executor::is_nodes_own() const {
-  const auto is_own = [this](Args args) { return has_flag(row_of(args), kFlagOnlyInLog); };
-  if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_own(command->args);
-  return std::ranges::all_of(std::get<BatchTransaction>(item_).commands, is_own);
+bool Executor::is_only_in_log() const {
+  return std::ranges::all_of(commands(),
+                             [this](Args args) { return has_flag(row_of(args), kFlagOnlyInLog); });
 }
 
 bool Executor::has_script() const {
-  const auto is_script = [this](Args args) { return runs_script(row_of(args)); };
-  if (const auto* command = std::get_if<BatchCommand>(&item_)) return is_script(command->args);
-  return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, is_script);
+  return std::ranges::any_of(commands(), [this](Args args) { return runs_script(row_of(args)); });
 }
 
 // Other writes, such as EXPIRE, are not to blame for the size of a value.
 bool Executor::stores_values() const {
-  const auto stores = [this](Args args) {
+  return std::ranges::any_of(commands(), [this](Args args) {
     const CommandSpec& spec = row_of(args);
     return has_flag(spec, kFlagDenyOom | kFlagMovesValues) || runs_script(spec);
-  };
-  if (const auto* command = std::get_if<BatchCommand>(&item_)) return stores(command->args);
-  const auto* transaction = std::get_if<BatchTransaction>(&item_);
-  return transaction != nullptr && std::ranges::any_of(transaction->commands, stores);
+  });
 }
 
 bool Executor::overfills_cache(Keyspace& keys) const {
-  const auto adds = [&](Args args) { return adds_to_full_cache(keys, row_of(args), args); };
-  if (const auto* command = std::get_if<BatchCommand>(&item_)) return adds(command->args);
-  return std::ranges::any_of(std::get<BatchTransaction>(item_).commands, adds);
+  return std::ranges::any_of(
+      commands(), [&](Args args) { return adds_to_full_cache(keys, row_of(args), args); });
 }
 
 // Without `reads`, commands that only read are skipped. The state does not depend on them. The
@@ -481,7 +479,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
   const uint64_t effects_before = effects();
   if (write != nullptr) {
     if (audit_ != nullptr) audit_->begin_command(spec.name == "users" ? "acl" : spec.name);
-    if (meter_ == &early_meter_) early_meter_.begin_command(spec, false);
+    meter_->begin_command(spec, false);
     run_write_at_level(spec, keys, args, reply);
     if (!keys.changed() && effects() != effects_before && !has_flag(spec, kFlagOnlyInLog)) {
       ++tally_.changes;

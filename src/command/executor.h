@@ -164,7 +164,10 @@ class Executor {
   bool run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter& reply,
                     ReplyBuffer* replies);
   const acl::User* user_with(std::string_view permissions);
-  bool is_nodes_own() const;
+  // Of the current item.
+  bool has_commands() const;
+  std::span<const std::vector<std::string_view>> commands() const;
+  bool is_only_in_log() const;
   bool has_script() const;
   bool stores_values() const;
   bool overfills_cache(Keyspace& keys) const;

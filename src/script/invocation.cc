@@ -8,7 +8,6 @@
 #include "base/feature_level.h"
 #include "base/splitmix64.h"
 #include "command/acl/permissions.h"
-#include "command/early_meter.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "command/handled_value.h"
@@ -19,6 +18,7 @@
 #include "script/command_cost.h"
 #include "script/script_time.h"
 #include "state/database.h"
+#include "state/meter.h"
 
 namespace kvorum::script {
 namespace {
@@ -197,7 +197,7 @@ class CommandHost final : public Host {
     if (keys_.weight() == weight_before_ && command::adds_to_full_cache(keys_, spec, args)) {
       return reply.error(command::kCacheIsFull);
     }
-    command::EarlyMeter* const meter = keys_.script().early_meter;
+    command::Meter* const meter = keys_.script().meter;
     if (meter != nullptr && has_flag(spec, command::kFlagWrite)) meter->begin_command(spec, true);
     std::get<command::Write>(spec.handler).run(keys_, args, reply);
   }

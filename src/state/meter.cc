@@ -8,6 +8,7 @@
 #include "state/collection/stored.h"
 #include "state/history_recorder.h"
 #include "state/keyspace.h"
+#include "state/string_value.h"
 
 namespace kvorum::command {
 namespace {
@@ -33,15 +34,10 @@ int64_t difference(size_t after, size_t before) {
   return static_cast<int64_t>(after) - static_cast<int64_t>(before);
 }
 
-bool holds_collection(const storage::Record& record) {
-  return record.header.type != storage::ValueType::kString &&
-         record.header.type != storage::kChunkedString;
-}
-
 // In bytes for a string, otherwise in elements.
 uint64_t length_of(const storage::Record& record) {
   if (record.header.type == storage::kChunkedString) return StringHead::decode(record.value).size;
-  return holds_collection(record) ? count_of_stored(record.value) : record.value.size();
+  return holds_string(record) ? record.value.size() : count_of_stored(record.value);
 }
 
 // Counters and deadlines grow by less.
@@ -67,7 +63,7 @@ bool is_subsequence(std::string_view part, std::string_view whole) {
 // By how much the disk may grow if a key's value is replaced.
 int64_t growth_of_value(const storage::Record& old, const storage::Record& record) {
   const int64_t longer = difference(record.value.size(), old.value.size());
-  if (!holds_collection(old) || !holds_collection(record)) {
+  if (holds_string(old) || holds_string(record)) {
     return old.value.size() <= kUncompressedBytesMax ? longer
                                                      : differing_bytes(old.value, record.value);
   }
@@ -210,7 +206,7 @@ void Meter::put(std::string_view key, const storage::KeyHeader& header, std::str
   } else if (const std::optional<storage::Record> old = get(key)) {
     const storage::Record record{header, value};
     counts_.extends |= length_of(record) > length_of(*old) || is_extended(old->value, value);
-    counts_.removes |= holds_collection(*old) && length_of(record) < length_of(*old);
+    counts_.removes |= !holds_string(*old) && length_of(record) < length_of(*old);
     int64_t growth = growth_of_value(*old, record);
     const bool renews = header.type == storage::ValueType::kString && header.deadline != 0 &&
                         old->header.deadline != 0 && value.size() <= old->value.size();

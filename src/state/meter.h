@@ -17,6 +17,7 @@
 
 namespace kvorum::command {
 
+struct CommandSpec;
 class HistoryRecorder;
 class Keyspace;
 
@@ -51,6 +52,8 @@ class Meter : public storage::Transaction {
 
   // Call these around each write of a client. Other changes are counted, but never refused.
   virtual void begin_write();
+  // Before each command of the write, also in a script. Only EarlyMeter cares which one it is.
+  virtual void begin_command(const CommandSpec&, bool /*in_script*/) {}
   // False: it does not fit.
   [[nodiscard]] virtual bool end_write(Keyspace& keys);
   // What the current write may still add, at most.

@@ -12,7 +12,6 @@
 namespace kvorum::command {
 
 struct CommandSpec;
-class EarlyMeter;
 class Meter;
 namespace acl {
 struct User;
@@ -92,8 +91,7 @@ struct ScriptContext {
   uint64_t published_bytes = 0;  // by the current item; messages stay in memory until the commit
   // How much the replies of the entry may take on this node. The state does not depend on it.
   size_t reply_bytes_max = SIZE_MAX;
-  const Meter* meter = nullptr;
-  EarlyMeter* early_meter = nullptr;  // null from feature level 12
+  Meter* meter = nullptr;
   bool is_running = false;
   uint64_t steps = 0;  // of all that have run in this part of the entry
   // Set by a script that was stopped: its item must be rolled back, and gets this reply.

@@ -29,6 +29,12 @@ inline constexpr uint8_t kPatchedChunkBits = 10;
 inline constexpr uint64_t kWholeRowBytesMax = 1 << 20;
 inline constexpr uint8_t kWholeChunkBits = 14;
 
+// Whether a record, as it is stored, is that of a string.
+inline bool holds_string(const storage::Record& stored) {
+  return stored.header.type == storage::ValueType::kString ||
+         stored.header.type == storage::kChunkedString;
+}
+
 struct StringHead {
   EventId body = {};
   uint64_t size = 0;

@@ -41,10 +41,6 @@ uint64_t real_digits_max(std::string_view text) {
   return plain ? text.size() : kNumberBytesMax;
 }
 
-bool holds_string(const storage::Record& stored) {
-  return stored.header.type == ValueType::kString || stored.header.type == storage::kChunkedString;
-}
-
 void pay_for_chunks(Keyspace& keys, const StringValue& value) {
   if (value.head()) keys.script().reads.row_bytes += value.size();
 }

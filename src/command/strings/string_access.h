@@ -27,8 +27,6 @@ std::optional<storage::Record> open_number(Keyspace& keys, std::string_view key)
 // With an exponent, a short number can have thousands of digits.
 uint64_t real_digits_max(std::string_view text);
 
-// Whether a record, as it is stored, is that of a string.
-bool holds_string(const storage::Record& stored);
 // Charges a script for all chunks. Charges are part of the log's format, so a command that refers
 // to a whole string pays even if it turns out not to need the bytes.
 void pay_for_chunks(Keyspace& keys, const StringValue& value);

@@ -50,7 +50,7 @@ bool KeyBuilding::advance(const storage::Record& record, uint64_t string_bytes_m
   const storage::KeyHeader header = record.header;
   modified_ = header.modified;
   bool complete = false;
-  if (header.type == kString || header.type == storage::kChunkedString) {
+  if (command::holds_string(record)) {
     complete = tell_string(record, string_bytes_max, slice);
   } else {
     const std::string stored(record.value);  // reading the elements ends the record's validity
