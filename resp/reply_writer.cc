@@ -92,9 +92,10 @@ void ReplyWriter::grow_for_announced() {
 void ReplyWriter::grow_near_limit() {
   constexpr size_t kLimitMin = 8 << 20;
   const size_t doubled = 2 * out_.capacity();
-  if (buffer_bytes_max_ < kLimitMin || doubled <= buffer_bytes_max_ / 2) return;
+  const size_t limit = std::min(buffer_bytes_max_, expected_bytes_max_);
+  if (limit < kLimitMin || doubled <= limit / 2 || out_.capacity() > limit) return;
   std::string larger;
-  larger.reserve(buffer_bytes_max_ + buffer_bytes_max_ / 16);
+  larger.reserve(limit + limit / 16);
   larger.append(out_);
   out_.swap(larger);
 }

@@ -37,6 +37,11 @@ class ReplyWriter {
     buffer_bytes_max_ = std::max(buffer_bytes_max_, out_.size() + bytes);
   }
 
+  // No more than about so many bytes will follow, so the buffer need not grow much beyond that.
+  void expect_at_most(size_t bytes) {
+    expected_bytes_max_ = out_.size() + std::min(bytes, kUnbounded - out_.size());
+  }
+
   // For a reply whose size alone matters: from now on, bulk() counts its text instead of copying
   // it.
   void count_strings() { counts_strings_ = true; }
@@ -74,6 +79,14 @@ class ReplyWriter {
   void raw(std::string_view reply) {
     if (take_room(reply.size())) out_.append(reply);
   }
+  // Puts a few bytes, which `write` gives to another writer, before those from `position` on.
+  template <class Write>
+  void insert(size_t position, const Write& write) {
+    std::string piece;
+    ReplyWriter writer(piece, protocol_);
+    write(writer);
+    if (take_room(piece.size())) out_.insert(position, piece);
+  }
 
  private:
   void header(char type, int64_t value);
@@ -97,6 +110,7 @@ class ReplyWriter {
   std::string& out_;
   const Protocol protocol_;
   size_t buffer_bytes_max_;
+  size_t expected_bytes_max_ = kUnbounded;
   bool incomplete_ = false;
   bool counts_strings_ = false;
   size_t counted_bytes_ = 0;

@@ -273,6 +273,7 @@ bool push_field(lua_State* lua, const char* name, int type) {
 
 void write_value(lua_State* lua, resp::Protocol chosen, uint64_t bytes_max,
                  resp::ReplyWriter& reply) {
+  reply.expect_at_most(bytes_max);
   ValueWriter(lua, chosen, bytes_max, reply).write(0);
 }
 

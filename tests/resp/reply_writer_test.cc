@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "resp/growing_array.h"
+
 namespace kvorum::resp {
 namespace {
 
@@ -64,6 +66,43 @@ TEST(ReplyWriter, TakesLittleMoreMemoryThanItsLimit) {
   while (!writer.incomplete()) writer.bulk(text);
   EXPECT_GT(out.size(), kLimit - text.size());
   EXPECT_LT(out.capacity(), kLimit + kLimit / 8);
+}
+
+TEST(ReplyWriter, TakesLittleMoreMemoryThanExpectedButAcceptsMore) {
+  constexpr size_t kExpected = 16 << 20;
+  std::string out;
+  ReplyWriter writer(out, Protocol::kResp2);
+  writer.expect_at_most(kExpected);
+  const std::string text(15'000, 'x');
+  while (out.size() < kExpected) writer.bulk(text);
+  EXPECT_LT(out.capacity(), kExpected + kExpected / 8);
+  while (out.size() < 3 * kExpected) writer.bulk(text);
+  EXPECT_FALSE(writer.incomplete());
+}
+
+TEST(GrowingArray, PutsEachHeaderBeforeItsElements) {
+  std::string out = "+earlier\r\n";
+  ReplyWriter writer(out, Protocol::kResp3);
+  GrowingArray outer(writer);
+  outer.add().bulk("key");
+  GrowingArray inner(writer);
+  for (int i = 0; i < 2; ++i) inner.add().integer(i);
+  inner.finish();
+  outer.finish_map();
+  EXPECT_EQ(out, "+earlier\r\n%1\r\n$3\r\nkey\r\n*2\r\n:0\r\n:1\r\n");
+}
+
+// Scripts stop at this limit, so it is part of the log's format.
+TEST(GrowingArray, IsIncompleteIfItsLastByteDoesNotFit) {
+  const std::string whole = "*1\r\n$3\r\nabc\r\n";
+  for (size_t limit = 0; limit <= whole.size(); ++limit) {
+    std::string out;
+    ReplyWriter writer(out, Protocol::kResp2, limit);
+    GrowingArray array(writer);
+    array.add().bulk("abc");
+    array.finish();
+    EXPECT_EQ(writer.incomplete(), limit < whole.size()) << limit;
+  }
 }
 
 TEST(ReplyWriter, WritesEachTypeInBothProtocols) {

@@ -63,21 +63,6 @@ void write_no_group(std::string_view group, std::string_view key, ReplyWriter& r
                           printed_name(group), printed_name(shown_key(key))));
 }
 
-void GrowingArray::write_elements() {
-  reply_.raw(text_);
-  if (elements_.incomplete()) reply_.leave_out();
-}
-
-void GrowingArray::finish() {
-  reply_.array(count_);
-  write_elements();
-}
-
-void GrowingArray::finish_map() {
-  reply_.map(count_);
-  write_elements();
-}
-
 void write_entry(StreamId id, std::string_view fields, ReplyWriter& reply, size_t more) {
   ByteReader row(fields);
   const uint64_t words = row.varint();

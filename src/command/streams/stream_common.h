@@ -8,11 +8,14 @@
 #include <vector>
 
 #include "command/families.h"
+#include "resp/growing_array.h"
 #include "state/collection/stream.h"
 #include "state/collection/stream_group.h"
 #include "state/collection/stream_references.h"
 
 namespace kvorum::command {
+
+using resp::GrowingArray;
 
 // The stream at a key, which is empty if there is no such key. nullopt: an error reply was written.
 std::optional<Stream> find_stream(Keyspace& keys, std::string_view key, ReplyWriter& reply);
@@ -37,31 +40,6 @@ inline std::string_view printed_name(std::string_view name) {
 }
 void write_no_group(std::string_view group, std::string_view key, ReplyWriter& reply);
 void write_no_key_or_group(std::string_view key, std::string_view group, ReplyWriter& reply);
-
-// An array whose length is not known before its end.
-class GrowingArray {
- public:
-  explicit GrowingArray(ReplyWriter& reply)
-      : reply_(reply), elements_(text_, reply.protocol(), reply.buffer_bytes_max()) {}
-
-  // For the next element.
-  ReplyWriter& add() {
-    ++count_;
-    return elements_;
-  }
-  uint64_t count() const { return count_; }
-  void finish();
-  // As a map, if each element is written as a key and a value.
-  void finish_map();
-
- private:
-  void write_elements();
-
-  ReplyWriter& reply_;
-  std::string text_;
-  ReplyWriter elements_;
-  uint64_t count_ = 0;
-};
 
 // The caller adds `more` elements after the id and the fields.
 void write_entry(StreamId id, std::string_view fields, ReplyWriter& reply, size_t more = 0);

@@ -318,8 +318,12 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<StreamGroup> group = StreamGroup::find(stream, args[2]);
   if (!group) return write_no_key_or_group(args[1], args[2], reply);
   Claim claim(keys, stream, *group, args[3]);
+  reply.array(3);
+  const size_t cursor_at = reply.buffer().size();
   GrowingArray claimed(reply);
-  GrowingArray removed(reply);
+  std::string removed_ids;  // they come last
+  ReplyWriter aside(removed_ids, reply.protocol(), reply.room());
+  GrowingArray removed(aside);
   StreamId next;
   const uint64_t most = std::min(options->most, keys.size_limits().delivered_max);
   uint64_t looks = most * kLooksPerClaim;
@@ -340,10 +344,10 @@ void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
     return true;
   });
   claim.finish();
-  reply.array(3);
-  reply.bulk(next.to_string());
   claimed.finish();
+  reply.insert(cursor_at, [&next](ReplyWriter& cursor) { cursor.bulk(next.to_string()); });
   removed.finish();
+  aside.incomplete() ? reply.leave_out() : reply.raw(removed_ids);
 }
 
 uint64_t returned_by_xclaim(Keyspace& keys, Args args) {

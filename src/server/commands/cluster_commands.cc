@@ -7,6 +7,7 @@
 #include "base/key_slot.h"
 #include "command/acl/permissions.h"
 #include "command/parse.h"
+#include "resp/growing_array.h"
 #include "server/client/client_loop.h"
 #include "server/commands/command_rows.h"
 #include "server/topology/topology.h"
@@ -195,16 +196,12 @@ void get_keys_in_slot(command::Keyspace& keys, Args args, resp::ReplyWriter& rep
     return reply.error("ERR Invalid slot or number of keys");
   }
   if (*count_max == 0) return reply.array(0);
-  std::string bytes;
-  resp::ReplyWriter names(bytes, reply.protocol(), reply.buffer_bytes_max());
-  int64_t count = 0;
+  resp::GrowingArray names(reply);
   walk_slot(keys, "cluster|getkeysinslot", *slot, [&](std::string_view key) {
-    names.bulk(key);
-    return ++count < *count_max && !names.incomplete();
+    names.add().bulk(key);
+    return std::cmp_less(names.count(), *count_max) && !reply.incomplete();
   });
-  if (keys.out_of_steps() || names.incomplete()) return reply.leave_out();
-  reply.array(static_cast<size_t>(count));
-  reply.raw(bytes);
+  keys.out_of_steps() ? reply.leave_out() : names.finish();
 }
 
 void cluster_help(ClientContext& client, Args) {

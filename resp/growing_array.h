@@ -1,0 +1,36 @@
+// GrowingArray: an array in a reply whose length is not known before its end. The elements go
+// straight into the reply, and the header is put before them at the end.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "resp/reply_writer.h"
+
+namespace kvorum::resp {
+
+class GrowingArray {
+ public:
+  explicit GrowingArray(ReplyWriter& reply) : reply_(reply), begin_(reply.buffer().size()) {}
+
+  // For the next element.
+  ReplyWriter& add() {
+    ++count_;
+    return reply_;
+  }
+  uint64_t count() const { return count_; }
+  void finish() {
+    reply_.insert(begin_, [this](ReplyWriter& header) { header.array(count_); });
+  }
+  // As a map, if each element is written as a key and a value.
+  void finish_map() {
+    reply_.insert(begin_, [this](ReplyWriter& header) { header.map(count_); });
+  }
+
+ private:
+  ReplyWriter& reply_;
+  const size_t begin_;
+  uint64_t count_ = 0;
+};
+
+}  // namespace kvorum::resp
