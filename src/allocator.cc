@@ -5,7 +5,6 @@
 // (base/overflow.h).
 
 #include <jemalloc/jemalloc.h>
-#include <pthread.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include "base/lasting_memory.h"
 #include "base/machine_memory.h"
 #include "base/overflow.h"
+#include "base/thread_stacks.h"
 
 #define KVORUM_MALLOC_CONF \
   "narenas:2,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:always,dss:disabled"
@@ -39,20 +39,6 @@ constexpr uint64_t kAmpleMemoryBytes = uint64_t{8} << 30;
 // extent only becomes a gap if no more than this many of its size fit into the memory.
 constexpr uint64_t kGapsMax = 8192;
 
-// A limit for mappings counts whole stacks, and a node has more than 20 threads. The deepest
-// recursion that a script is allowed takes about half of this.
-void shorten_stacks() {
-  constexpr size_t kStackBytes = 4 << 20;
-  pthread_attr_t attributes;
-  if (pthread_getattr_default_np(&attributes) != 0) return;
-  size_t bytes = 0;
-  if (pthread_attr_getstacksize(&attributes, &bytes) == 0 && bytes > kStackBytes &&
-      pthread_attr_setstacksize(&attributes, kStackBytes) == 0) {
-    pthread_setattr_default_np(&attributes);
-  }
-  pthread_attr_destroy(&attributes);
-}
-
 // jemalloc maps ahead and never unmaps. Under a limit, nothing would be left for scripts and
 // stacks.
 void adapt_to_limits(int count, char** arguments, char**) {
@@ -63,7 +49,7 @@ void adapt_to_limits(int count, char** arguments, char**) {
   }
   if (kvorum::mapped_bytes_limit() == UINT64_MAX) return;
   malloc_conf = KVORUM_MALLOC_CONF ",retain:false";
-  shorten_stacks();
+  kvorum::shorten_stacks();
 }
 
 // Runs before the constructors of shared libraries, which already allocate.

@@ -65,8 +65,8 @@ void run_contained(const std::function<void()>& work) {
   }
 }
 
-std::thread start_thread(std::function<void()> work) {
-  return std::thread([compartment = own_compartment, work = std::move(work)] {
+std::thread start_thread(std::function<void()> work, Stack stack) {
+  return thread_with(stack, [compartment = own_compartment, work = std::move(work)] {
     const Compartment::Scope scope(compartment);
     const StandardNumbers numbers;
     run_contained(work);

@@ -10,6 +10,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/thread_stacks.h"
+
 namespace spdlog {
 class logger;
 }  // namespace spdlog
@@ -71,6 +73,6 @@ void halt_if_failed();
 // Runs `work`. In a compartment, an exception is a failure.
 void run_contained(const std::function<void()>& work);
 // Starts a thread in the caller's compartment.
-std::thread start_thread(std::function<void()> work);
+std::thread start_thread(std::function<void()> work, Stack stack = Stack::kDeep);
 
 }  // namespace kvorum

@@ -12,7 +12,7 @@ constexpr int kHelperRoundsMax = 3;
 
 }  // namespace
 
-SharedHost::SharedHost(std::string name) : thread_(std::move(name)) {
+SharedHost::SharedHost(std::string name) : thread_(std::move(name), Pace::kEqual, Stack::kDeep) {
   thread_.host(own_);
 }
 

@@ -8,7 +8,7 @@
 namespace kvorum {
 
 void StageThread::start() {
-  thread_ = start_thread([this] { run(); });
+  thread_ = start_thread([this] { run(); }, stack_);
   pthread_setname_np(thread_.native_handle(), name_.c_str());
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/background.h"
+#include "base/thread_stacks.h"
 #include "base/waker.h"
 
 namespace kvorum {
@@ -16,8 +17,8 @@ namespace kvorum {
 class StageThread {
  public:
   // `name` is shown by the operating system, at most 15 bytes.
-  explicit StageThread(std::string name, Pace pace = Pace::kEqual)
-      : name_(std::move(name)), pace_(pace) {}
+  explicit StageThread(std::string name, Pace pace = Pace::kEqual, Stack stack = Stack::kShallow)
+      : name_(std::move(name)), pace_(pace), stack_(stack) {}
   ~StageThread() { stop(); }
   StageThread(const StageThread&) = delete;
   StageThread& operator=(const StageThread&) = delete;
@@ -35,6 +36,7 @@ class StageThread {
 
   const std::string name_;
   const Pace pace_;
+  const Stack stack_;
   EventWaker waker_;
   std::vector<Stage*> stages_;
   std::atomic<bool> stopping_{false};

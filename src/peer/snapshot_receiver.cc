@@ -44,7 +44,7 @@ class SnapshotReceiver::Impl {
         options_(std::move(options)) {
     if (!options_.verify) options_.verify = verify_store;
     SnapshotFolder::remove(path_);
-    thread_ = start_thread([this] { run(); });
+    thread_ = start_thread([this] { run(); }, Stack::kShallow);
     pthread_setname_np(thread_.native_handle(), "snapshot-in");
   }
   ~Impl() { stop(); }

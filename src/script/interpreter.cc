@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/machine_memory.h"
+#include "base/thread_stacks.h"
 #include "script/conversion.h"
 #include "script/lua_runtime.h"
 #include "script/read_only.h"
@@ -130,6 +131,7 @@ Interpreter& Interpreter::of_this_thread() {
 }
 
 Interpreter::Interpreter() {
+  CHECK(own_stack() == Stack::kDeep);
   interpreter_count.fetch_add(1);
 }
 

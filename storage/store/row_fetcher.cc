@@ -42,7 +42,9 @@ bool RowFetcher::is_disk_in_use() {
 void RowFetcher::start_threads() {
   threads_.reserve(kThreads);
   try {
-    while (threads_.size() < kThreads) threads_.push_back(start_thread([this] { serve(); }));
+    while (threads_.size() < kThreads) {
+      threads_.push_back(start_thread([this] { serve(); }, Stack::kShallow));
+    }
   } catch (const std::system_error&) {
     return;  // the process is at its limit, and fewer threads will do
   }

@@ -15,11 +15,12 @@ constexpr std::chrono::milliseconds kRestMax{250};
 }  // namespace
 
 void StoreThread::start(const char* name, std::function<bool()> work) {
-  thread_ = start_thread([this, name, work = std::move(work)] {
+  auto run = [this, name, work = std::move(work)] {
     pthread_setname_np(pthread_self(), name);
     keep_pace(Pace::kPolite);
     for (bool more = false; rest(more); more = work()) halt_if_failed();
-  });
+  };
+  thread_ = start_thread(std::move(run), Stack::kShallow);
 }
 
 bool StoreThread::rest(bool has_work) {

@@ -2,6 +2,7 @@
 """A node with 256 MiB of memory gets short requests that cause gigabytes of replies or events."""
 
 import contextlib
+import re
 import sys
 import unittest
 
@@ -185,6 +186,21 @@ class Replies(SmallNodeTest):
         self.refused("HRANDFIELD", "hash", 149, "WITHVALUES")
         with self.within(100):
             self.assertEqual(len(self.client.call("HRANDFIELD", "hash", 149)), 149)
+
+    def test_the_longest_replies_of_writes_need_little_overflow(self):
+        script = """
+            redis.call('INCR', 'n')
+            local texts = {}
+            for i = 1, 280 do texts[i] = i .. ARGV[1] end
+            return texts"""
+        self.assertEqual(len(self.client.call("EVAL", script, 0, "x" * 190_000)), 280)
+        self.client.call("XADD", "stream", "*", "field", "x" * 200_000)
+        self.client.call("XGROUP", "CREATE", "stream", "group", 0)
+        read = "XREADGROUP", "GROUP", "group", "consumer", "STREAMS"
+        self.client.call(*read, "stream", ">")
+        self.assertEqual(len(self.client.call(*read, *["stream"] * 300, *[0] * 300)), 300)
+        peak = re.search(rb"overflow_memory_peak_bytes:(\d+)", self.client.call("INFO", "memory"))
+        self.assertLess(int(peak[1]) // MIB, 80)
 
     def test_scripts_that_write_keep_what_they_have_removed(self):
         self.client.call("RPUSH", "list", "x" * MIB)

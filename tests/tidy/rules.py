@@ -124,6 +124,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "src/server/client/long_reads.": "a mailbox has one receiver, and these threads share a queue",
     "src/base/queued_sink.cc": "any thread logs, drops the oldest lines, and waits for its own",
     "src/node/audit/audit_writer.": "counts what it drops, and may leave its thread behind",
+    "src/base/thread_stacks.cc": "the size of new threads' stacks is a setting of the process",
     "src/base/overflow.cc": "the allocator calls it on every thread",
     "config/runtime_settings.h": "any thread may change a setting; readers copy one pointer",
     "config/runtime_settings.cc": "any thread may change a setting; readers copy one pointer",

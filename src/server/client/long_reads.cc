@@ -57,7 +57,7 @@ class LongReads::Worker final : public Stage {
   MissNotices misses_;
   command::KeyUses& uses_;
   uint64_t random_;
-  StageThread thread_{"long-reads"};
+  StageThread thread_{"long-reads", Pace::kEqual, Stack::kDeep};
 };
 
 LongReads::LongReads(storage::Store& store, replica::NodeState& state, const Clock& clock,
