@@ -206,7 +206,8 @@ class Stage:
         if is_refused and case.form.row.writes:
             self.check_unchanged(error, self.built, counters)
         elif case.form.kind == "none":
-            if case.disk == "empty" or case.form.row.writes or case.form.row.group == "scripting":
+            row = case.form.row
+            if case.disk == "empty" or row.writes or row.is_admin or row.group == "scripting":
                 self.fresh = []
         elif case.form.row.writes:
             self.tidy(case)

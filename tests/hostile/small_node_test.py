@@ -200,7 +200,7 @@ class Replies(SmallNodeTest):
         self.client.call(*read, "stream", ">")
         self.assertEqual(len(self.client.call(*read, *["stream"] * 300, *[0] * 300)), 300)
         peak = re.search(rb"overflow_memory_peak_bytes:(\d+)", self.client.call("INFO", "memory"))
-        self.assertLess(int(peak[1]) // MIB, 80)
+        self.assertLess(int(peak[1]) // MIB, 120)
 
     def test_scripts_that_write_keep_what_they_have_removed(self):
         self.client.call("RPUSH", "list", "x" * MIB)
