@@ -1,8 +1,10 @@
 #include "base/thread_stacks.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <mutex>
+#include <optional>
 #include <utility>
 
 namespace kvorum {
@@ -14,7 +16,7 @@ constexpr size_t kDeepBytes = 4 << 20;
 
 constinit bool are_stacks_short = false;
 constinit std::mutex default_size_mutex;
-thread_local Stack stack_of_thread = Stack::kDeep;
+thread_local std::optional<Stack> stack_of_thread;
 
 // std::thread takes no attributes.
 void set_default_size(size_t bytes) {
@@ -46,7 +48,8 @@ std::thread thread_with(Stack stack, std::function<void()> work) {
 }
 
 Stack own_stack() {
-  return stack_of_thread;
+  const bool is_main = gettid() == getpid();
+  return stack_of_thread.value_or(are_stacks_short && !is_main ? Stack::kShallow : Stack::kDeep);
 }
 
 }  // namespace kvorum

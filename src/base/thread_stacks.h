@@ -15,7 +15,7 @@ enum class Stack : bool { kShallow, kDeep };
 void shorten_stacks();
 
 std::thread thread_with(Stack stack, std::function<void()> work);
-// What the calling thread has asked for. kDeep if thread_with() has not started it.
+// What the calling thread has asked for, or else has got.
 Stack own_stack();
 
 }  // namespace kvorum

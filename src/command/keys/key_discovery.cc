@@ -8,6 +8,7 @@
 #include "command/families.h"
 #include "command/keys/selected_keys.h"
 #include "command/strings/string_access.h"
+#include "resp/growing_array.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
 #include "state/string_value.h"
@@ -26,53 +27,53 @@ struct FetchPage {
   bool created = false;
 };
 
-// Collects the entries of a reply, whose number is only known at the end.
+// Writes the entries of a reply, whose number is only known at the end.
 class FetchedKeys {
  public:
   FetchedKeys(Keyspace& keys, ReplyWriter& reply, const FetchPage& page = {})
-      : keys_(keys), reply_(reply), page_(page), entries_(bytes_, reply.protocol(), reply.room()) {}
+      : keys_(keys), reply_(reply), page_(page), entries_(reply), begin_(written()) {}
 
   // False: the page is full, or it is too much. `record` may be as stored.
   bool add(std::string_view key, const storage::Record& record) {
-    const size_t start = bytes_.size();
+    const size_t start = reply_.buffer().size();
     const storage::KeyHeader header = record.header;
     const bool chunked = header.type == storage::kChunkedString;
-    entries_.array(page_.created ? 6 : 5);
-    entries_.bulk(key);
-    entries_.bulk(type_name(chunked ? ValueType::kString : header.type));
-    entries_.bulk(header.modified.to_string());
+    reply_.array(page_.created ? 6 : 5);
+    reply_.bulk(key);
+    reply_.bulk(type_name(chunked ? ValueType::kString : header.type));
+    reply_.bulk(header.modified.to_string());
     write_time_left(header.deadline);
     values_ += 6;
-    const size_t value_at = bytes_.size();
-    page_.values ? write_value(record) : entries_.null();
-    if (entries_.incomplete()) return false;
+    const size_t value_at = reply_.buffer().size();
+    page_.values ? write_value(record) : reply_.null();
+    if (reply_.incomplete()) return false;
     const bool fits = !is_full();
-    if (!fits && count_ > 0) {
-      bytes_.resize(start);
+    if (!fits && entries_.count() > 0) {
+      reply_.buffer().resize(start);
       return false;
     }
     if (!fits) {
-      bytes_.resize(value_at);
-      entries_.null();
+      reply_.buffer().resize(value_at);
+      reply_.null();
     }
-    if (page_.created) entries_.bulk(header.created.to_string());
-    return ++count_ < page_.count && fits;
+    if (page_.created) reply_.bulk(header.created.to_string());
+    entries_.add();
+    return entries_.count() < page_.count && fits;
   }
 
   void finish() {
-    if (entries_.incomplete() || keys_.out_of_steps()) return reply_.leave_out();
-    reply_.array(2);
-    reply_.bulk(keys_.newest_change().to_string());
-    reply_.array(count_);
-    reply_.raw(bytes_);
+    if (keys_.out_of_steps()) return reply_.leave_out();
+    entries_.finish_page(keys_.newest_change().to_string());
   }
 
  private:
+  size_t written() const { return reply_.buffer().size() + reply_.counted_bytes(); }
+
   // A short value takes a client more memory than its bytes.
   bool is_full() const {
     constexpr uint64_t kValueBytesMin = 32;
     constexpr uint64_t kIdBytesMax = 38;
-    const uint64_t bytes = bytes_.size() + (page_.created ? kIdBytesMax : 0);
+    const uint64_t bytes = written() - begin_ + (page_.created ? kIdBytesMax : 0);
     return oversized_ || std::max<uint64_t>(bytes, values_ * kValueBytesMin) > page_.bytes_max;
   }
 
@@ -80,50 +81,49 @@ class FetchedKeys {
     const ValueType type = record.header.type;
     if (type == ValueType::kHash) return write_fields(Hash(keys_, record.value));
     if (type == ValueType::kSet) return write_members(Elements(keys_, record.value));
-    if (!holds_string(record)) return entries_.null();
+    if (!holds_string(record)) return reply_.null();
     const StringValue value(keys_.view(), record);
-    if (value.size() > page_.value_bytes_max) return entries_.null();
+    if (value.size() > page_.value_bytes_max) return reply_.null();
     oversized_ = value.size() > page_.bytes_max;
-    if (!oversized_) write_whole_string(value, entries_);
+    if (!oversized_) write_whole_string(value, reply_);
   }
 
   void write_element(std::string_view text) {
-    text.size() > page_.value_bytes_max ? entries_.null() : entries_.bulk(text);
+    text.size() > page_.value_bytes_max ? reply_.null() : reply_.bulk(text);
   }
 
   void write_time_left(UnixMillis deadline) {
-    entries_.integer(deadline == 0 ? -1 : static_cast<int64_t>(deadline - keys_.now()));
+    reply_.integer(deadline == 0 ? -1 : static_cast<int64_t>(deadline - keys_.now()));
   }
 
   void write_fields(Hash hash) {
-    if (!spend_elements(keys_, 2 * hash.count(), entries_)) return;
-    entries_.array(hash.live_count());
+    if (!spend_elements(keys_, 2 * hash.count(), reply_)) return;
+    reply_.array(hash.live_count());
     hash.for_each([this](std::string_view name, const HashField& field) {
-      entries_.array(3);
-      entries_.bulk(name);
+      reply_.array(3);
+      reply_.bulk(name);
       write_element(field.value);
       write_time_left(field.deadline);
       values_ += 4;
-      return !entries_.incomplete() && !is_full();
+      return !reply_.incomplete() && !is_full();
     });
   }
 
   void write_members(Elements set) {
-    if (!spend_elements(keys_, set.count(), entries_)) return;
-    entries_.array(set.count());
+    if (!spend_elements(keys_, set.count(), reply_)) return;
+    reply_.array(set.count());
     set.for_each([this](std::string_view member, std::string_view) {
       write_element(member);
       ++values_;
-      return !entries_.incomplete() && !is_full();
+      return !reply_.incomplete() && !is_full();
     });
   }
 
   Keyspace& keys_;
   ReplyWriter& reply_;
   const FetchPage page_;
-  std::string bytes_;
-  ReplyWriter entries_;
-  uint64_t count_ = 0;
+  resp::GrowingArray entries_;
+  const size_t begin_;
   uint64_t values_ = 0;
   bool oversized_ = false;  // the last string is longer than a page, so it was not read
 };

@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "base/glob.h"
-#include "command/counted_strings.h"
 #include "command/executable.h"
 #include "command/families.h"
 #include "command/scan_options.h"
+#include "resp/growing_array.h"
 #include "state/database.h"
 
 namespace kvorum::command {
@@ -162,7 +162,7 @@ void keys_matching(Keyspace& keys, Args args, ReplyWriter& reply) {
     return;
   }
   const Glob glob(pattern);
-  CountedStrings found(reply);
+  resp::GrowingArray found(reply);
   bool whole = true;
   keys.keys().for_each(keys.database(), prefix.text,
                        [&](std::string_view key, const Record& record) {
@@ -174,7 +174,7 @@ void keys_matching(Keyspace& keys, Args args, ReplyWriter& reply) {
                          return found.add(key) || keys.in_write();
                        });
   if (!whole) return reply.leave_out();
-  found.write_array();
+  found.finish();
 }
 
 void scan(Keyspace& keys, Args args, ReplyWriter& reply) {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "command/counted_strings.h"
 #include "command/real.h"
 #include "command/scan_options.h"
 #include "command/types/hash_common.h"
 #include "command/types/random_count.h"
+#include "resp/growing_array.h"
 
 namespace kvorum::command {
 
@@ -246,15 +246,13 @@ void hscan(Keyspace& keys, Args args, ReplyWriter& reply) {
       hash->count() == 0 ? ScanOptions()
                          : parse_scan_options(keys, args, 3, ScanOf::kFields, reply);
   if (!options || !spend_elements(keys, hash->scan_size(*cursor, options->count), reply)) return;
-  CountedStrings found(reply);
+  resp::GrowingArray found(reply);
   const uint64_t next =
       hash->scan(*cursor, options->count, [&](std::string_view field, const HashField& value) {
         if (options->pattern && !options->pattern->matches(field)) return true;
         return found.add(field) && (options->no_values || found.add(value.value));
       });
-  reply.array(2);
-  reply.bulk(std::to_string(next));
-  found.write_array();
+  found.finish_page(std::to_string(next));
 }
 
 constexpr CommandSpec kHashBasicRows[] = {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/string_hash.h"
-#include "command/counted_strings.h"
 #include "command/types/set_common.h"
 #include "rdb/types.h"
+#include "resp/growing_array.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/merge.h"
 #include "state/memory/unpaid_reads.h"
@@ -171,10 +171,10 @@ template <SetOperation operation>
 void read_sets(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<CombinedSets> sets = find_sets(keys, args.subspan(1), operation, reply);
   if (!sets) return;
-  CountedStrings members(reply);
+  resp::GrowingArray members(reply);
   combine_in_order(operation, *sets, SetResult::kReplied,
                    [&](const PlacedMember& member) { return members.add(member.name); });
-  members.write_set();
+  members.finish_set();
 }
 
 // The destination may be one of the sets, so its key is written last.

@@ -2,11 +2,11 @@
 #include <limits>
 
 #include "command/batch.h"
-#include "command/counted_strings.h"
 #include "command/handled_value.h"
 #include "command/scan_options.h"
 #include "command/types/random_count.h"
 #include "command/types/set_common.h"
+#include "resp/growing_array.h"
 #include "state/collection/bulk_change.h"
 
 namespace kvorum::command {
@@ -195,14 +195,12 @@ void sscan(Keyspace& keys, Args args, ReplyWriter& reply) {
       set->count() == 0 ? ScanOptions()
                         : parse_scan_options(keys, args, 3, ScanOf::kMembers, reply);
   if (!options || !spend_elements(keys, set->scan_size(*cursor, options->count), reply)) return;
-  CountedStrings found(reply);
+  resp::GrowingArray found(reply);
   const uint64_t next =
       set->scan(*cursor, options->count, [&](std::string_view member, std::string_view) {
         return (options->pattern && !options->pattern->matches(member)) || found.add(member);
       });
-  reply.array(2);
-  reply.bulk(std::to_string(next));
-  found.write_array();
+  found.finish_page(std::to_string(next));
 }
 
 constexpr CommandSpec kSetBasicRows[] = {

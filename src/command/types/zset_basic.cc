@@ -172,15 +172,13 @@ void zscan(Keyspace& keys, Args args, ReplyWriter& reply) {
       set->count() == 0 ? ScanOptions()
                         : parse_scan_options(keys, args, 3, ScanOf::kScoredMembers, reply);
   if (!options || !spend_elements(keys, set->scan_size(*cursor, options->count), reply)) return;
-  CountedStrings found(reply);
+  resp::GrowingArray found(reply);
   const uint64_t next =
       set->scan(*cursor, options->count, [&](std::string_view member, double score) {
         if (options->pattern && !options->pattern->matches(member)) return true;
         return found.add(member) && (options->no_values || found.add(resp::real_text(score)));
       });
-  reply.array(2);
-  reply.bulk(std::to_string(next));
-  found.write_array();
+  found.finish_page(std::to_string(next));
 }
 
 // A call can name the same member twice, so we count distinct members. This runs for every ZADD,

@@ -72,11 +72,11 @@ ElementArray::ElementArray(ReplyWriter& reply, bool with_scores)
                                                                        : Shape::kPairs) {}
 
 bool ElementArray::add(std::string_view member, double score) {
-  ReplyWriter& writer = elements_.next();
+  ReplyWriter& writer = elements_.add();
   if (shape_ == Shape::kPairs) writer.array(2);
   writer.bulk(member);
   if (shape_ != Shape::kMembers) {
-    (shape_ == Shape::kPairs ? writer : elements_.next()).real(score);
+    (shape_ == Shape::kPairs ? writer : elements_.add()).real(score);
   }
   return !writer.incomplete();
 }

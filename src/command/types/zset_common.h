@@ -5,8 +5,8 @@
 #include <span>
 #include <string_view>
 
-#include "command/counted_strings.h"
 #include "command/families.h"
+#include "resp/growing_array.h"
 #include "state/collection/sorted_set.h"
 
 namespace kvorum::command {
@@ -71,10 +71,10 @@ class ElementArray {
 
   // False: the reply has become too long.
   bool add(std::string_view member, double score);
-  void finish() { elements_.write_array(); }
+  void finish() { elements_.finish(); }
 
  private:
-  CountedStrings elements_;
+  resp::GrowingArray elements_;
   const Shape shape_;
 };
 

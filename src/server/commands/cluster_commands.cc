@@ -198,8 +198,7 @@ void get_keys_in_slot(command::Keyspace& keys, Args args, resp::ReplyWriter& rep
   if (*count_max == 0) return reply.array(0);
   resp::GrowingArray names(reply);
   walk_slot(keys, "cluster|getkeysinslot", *slot, [&](std::string_view key) {
-    names.add().bulk(key);
-    return std::cmp_less(names.count(), *count_max) && !reply.incomplete();
+    return names.add(key) && std::cmp_less(names.count(), *count_max);
   });
   keys.out_of_steps() ? reply.leave_out() : names.finish();
 }
