@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/bytes.h"
+#include "command/executable.h"
 #include "command_fixture.h"
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
@@ -257,6 +258,31 @@ TEST_P(LongElements, NameKeysFieldsAndConsumers) {
   EXPECT_EQ(run("XDELEX s DELREF IDS 1 1-0"), "[1]");
   EXPECT_EQ(run.run({"XPENDING", "s", name}),
             fmt::format(R"([1, "2-0", "2-0", [["{}", "1"]]])", name));
+}
+
+// A writer that counts strings only gets their bytes from a handler that has built them aside.
+TEST_P(LittleMemory, RepliesOfUnknownLengthAreNotBuiltAside) {
+  const std::string text(5000, 'x');
+  run.run({"SET", text, text});
+  run.run({"SADD", "set", text});
+  run.run({"HSET", "hash", "field", text});
+  run.run({"ZADD", "zset", "1", text});
+  run.run({"XADD", "stream", "1-0", "field", text});
+  const auto reader = store_.get().new_reader();
+  for (const std::string_view line :
+       {"KEYS *", "FETCHALL *", "SUNION set none", "SSCAN set 0", "HSCAN hash 0", "ZSCAN zset 0",
+        "ZRANGE zset 0 -1", "ZRANDMEMBER zset 1", "XRANGE stream - +", "XREAD STREAMS stream 0"}) {
+    const Words call = words(line);
+    const std::vector<std::string_view> args(call.begin(), call.end());
+    std::string out;
+    resp::ReplyWriter reply(out, resp::Protocol::kResp2);
+    reply.count_strings();
+    Keyspace keys(reader->begin(), run.now, 1);
+    run_read(read_of(*test_table().find(args)), keys, args, reply);
+    reader->end();
+    EXPECT_GT(reply.counted_bytes(), text.size()) << line;
+    EXPECT_LT(out.size(), text.size()) << line;
+  }
 }
 
 }  // namespace

@@ -187,20 +187,6 @@ class Replies(SmallNodeTest):
         with self.within(100):
             self.assertEqual(len(self.client.call("HRANDFIELD", "hash", 149)), 149)
 
-    def check_not_copied(self, addition, *read):
-        """The reply has 30 MiB, and its buffer grows in steps."""
-        members = [b"%03d" % number + b"x" * (256 << 10) for number in range(120)]
-        for member in members:
-            self.client.call(*addition, member)
-        with self.within(66):
-            self.assertEqual(sorted(self.client.call(*read)), members)
-
-    def test_a_union_is_not_copied(self):
-        self.check_not_copied(("SADD", "set"), "SUNION", "set", "none")
-
-    def test_a_range_is_not_copied(self):
-        self.check_not_copied(("ZADD", "zset", 1), "ZRANGE", "zset", 0, -1)
-
     def test_the_longest_replies_of_writes_need_little_overflow(self):
         script = """
             redis.call('INCR', 'n')
