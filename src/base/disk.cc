@@ -42,9 +42,9 @@ Status SpareRoom::check(const std::string& path, uint64_t bytes) const {
   const uint64_t free = free_disk_bytes(data_folder_).value_or(UINT64_MAX);
   if (free >= kept + bytes || !shares_disk(path)) return ok();
   return fail(
-      "the node's disk has no room for {}: it needs {} MiB more, {} MiB are free, and {} MiB "
-      "are kept for writes. Free some space, or use another disk",
-      path, (bytes >> 20) + 1, free >> 20, kept >> 20);
+      "the node's disk has no room for {}: {} MiB are free, and {} MiB are kept for writes. Free "
+      "some space, or use another disk",
+      path, free >> 20, kept >> 20);
 }
 
 // Subvolumes, datasets and overlays have their own device numbers, but report the same free space.
