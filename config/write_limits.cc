@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/feature_level.h"
+#include "base/machine_memory.h"
 
 namespace kvorum {
 
@@ -18,6 +19,12 @@ constexpr WriteLimits limits_in(const Config::Server& server, const Config::Stor
           scripts.max_steps, scripts.max_memory_bytes};
 }
 
+// A script may use its limit three times: for a command's reply, its values, and its own reply.
+uint64_t script_bytes_min() {
+  static const uint64_t bytes = std::min(kEarlierDefaults.script_bytes, machine_memory_bytes() / 8);
+  return bytes;
+}
+
 }  // namespace
 
 WriteLimits write_limits_of(const Config& config, FeatureLevel feature_level) {
@@ -26,8 +33,8 @@ WriteLimits write_limits_of(const Config& config, FeatureLevel feature_level) {
   if (feature_level.has_any_size()) {
     // Otherwise a runaway script would end a node in a small container, and again at each replay.
     if (!config.given.max_memory_bytes && limits.script_bytes == defaults.script_bytes) {
-      limits.script_bytes = std::clamp(cache_bytes_of(config) / 4, kEarlierDefaults.script_bytes,
-                                       limits.script_bytes);
+      limits.script_bytes =
+          std::clamp(cache_bytes_of(config) / 4, script_bytes_min(), limits.script_bytes);
     }
     return limits;
   }

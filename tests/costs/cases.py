@@ -125,6 +125,9 @@ def with_data(forms):
     for form in forms.minor:
         yield Case(form, HUGE)
     yield from in_settings(best)
+    if best.row.in_scripts and best.kind in shapes.GENERIC and best.kind != "string":
+        for shape in (shapes.BULKY, shapes.BULKIER):
+            yield Case(best, shape, by_element(best), wrapper="script", disk="full")
 
 
 def cases_of(forms):

@@ -15,10 +15,11 @@ from tests.costs import calls, cases, forms, listeners, syntax
 from tests.costs.machines import MACHINES, Fault, Machines
 from tests.costs.stage import Stage, WrongCall
 
-# Each sample has these, because they have found faults that needed more than a restart.
+# Each sample has these, because they have found faults that ended a node or filled a disk.
 ALWAYS = [
     "sort/*GET*STORE*/list/references/once/alone/direct/empty",
     "expire/*/string/crowd/once/alone/direct/full",
+    "lpop/count/list/bulk*/once/alone/script/full",
 ]
 # For each shape: how many scenes a sample has, and how many cases of each.
 SAMPLE = {

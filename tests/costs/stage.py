@@ -80,7 +80,8 @@ class Stage:
     def build(self):
         scene = self.scene
         self.machines.make_room()
-        has_copies = scene.disk == "full" and not self.shape.is_crowd and scene.kind != "none"
+        is_large = self.shape.is_crowd or self.shape in (shapes.BULKY, shapes.BULKIER)
+        has_copies = scene.disk == "full" and not is_large and scene.kind != "none"
         self.fresh, self.is_worn = list(range(COPIES if has_copies else 1)), False
         self.send([("SELECT", calls.OTHER_DATABASE), ("FLUSHDB",)])
         for database in self.fresh:

@@ -191,9 +191,9 @@ class Replies(SmallNodeTest):
         script = """
             redis.call('INCR', 'n')
             local texts = {}
-            for i = 1, 280 do texts[i] = i .. ARGV[1] end
+            for i = 1, 140 do texts[i] = i .. ARGV[1] end
             return texts"""
-        self.assertEqual(len(self.client.call("EVAL", script, 0, "x" * 190_000)), 280)
+        self.assertEqual(len(self.client.call("EVAL", script, 0, "x" * 190_000)), 140)
         self.client.call("XADD", "stream", "*", "field", "x" * 200_000)
         self.client.call("XGROUP", "CREATE", "stream", "group", 0)
         read = "XREADGROUP", "GROUP", "group", "consumer", "STREAMS"
