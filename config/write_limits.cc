@@ -19,7 +19,7 @@ constexpr WriteLimits limits_in(const Config::Server& server, const Config::Stor
           scripts.max_steps, scripts.max_memory_bytes};
 }
 
-// A script may use its limit three times: for a command's reply, its values, and its own reply.
+// A script may use its limit twice at a time: for its values, and for a command's or its own reply.
 uint64_t script_bytes_min() {
   static const uint64_t bytes = std::min(kEarlierDefaults.script_bytes, machine_memory_bytes() / 8);
   return bytes;

@@ -143,7 +143,12 @@ std::optional<Value> decode_body(std::string_view body, const Parts* parts) {
 }
 
 std::string encode(const Value& value) {
+  // A buffer that doubles would take up to three times as much on its way.
+  constexpr size_t kFrameBytes = 16;
+  size_t bytes = 4 * kFrameBytes;
+  for_each_string(value, [&bytes](std::string_view text) { bytes += text.size() + kFrameBytes; });
   std::string payload;
+  payload.reserve(bytes + bytes / 256);
   std::visit([&payload](const auto& typed) { write(typed, payload); }, value);
   write_footer(payload);
   return payload;

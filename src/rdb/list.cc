@@ -60,13 +60,14 @@ List read_list(Type type, Reader& reader) {
 }
 
 void write(const List& list, std::string& out) {
-  std::string nodes;
+  write_type(Type::kListOfNodes, out);
+  const size_t nodes_at = out.size();
   uint64_t count = 0;
   ListpackWriter node;
   const auto finish_node = [&] {
     if (node.count() == 0) return;
-    write_length(kPacked, nodes);
-    node.finish(nodes);
+    write_length(kPacked, out);
+    node.finish(out);
     ++count;
   };
   for (const std::string& element : list.elements) {
@@ -75,14 +76,14 @@ void write(const List& list, std::string& out) {
       node.add(element);
       continue;
     }
-    write_length(kPlain, nodes);
-    write_string(element, nodes);
+    write_length(kPlain, out);
+    write_string(element, out);
     ++count;
   }
   finish_node();
-  write_type(Type::kListOfNodes, out);
-  write_length(count, out);
-  out.append(nodes);
+  std::string length;
+  write_length(count, length);
+  out.insert(nodes_at, length);
 }
 
 }  // namespace kvorum::rdb

@@ -181,9 +181,10 @@ Stream read_stream(Type type, Reader& reader) {
 void write(const Stream& stream, std::string& out) {
   write_type(Type::kStream2, out);
   ValueWriter writer(out);
-  std::string nodes;
-  writer.count(write_stream_nodes(stream.entries, nodes));
-  out.append(nodes);
+  const size_t nodes_at = out.size();
+  std::string length;
+  write_length(write_stream_nodes(stream.entries, out), length);
+  out.insert(nodes_at, length);
   writer.totals({.entries = stream.entries.size(),
                  .last_id = stream.last_id,
                  .first_id = stream.entries.empty() ? StreamId() : stream.entries.front().id,

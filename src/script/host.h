@@ -19,12 +19,14 @@ class Host {
   virtual ~Host() = default;
 
   struct Answer {
-    std::string_view reply = {};  // valid until the next call
+    std::string_view reply = {};  // valid until the next call, or release_reply()
     uint64_t steps = 0;
     bool stop = false;  // the script must end here
   };
   // Runs a command. It may give up after `steps_left`, and then reports more than that.
   virtual Answer call(command::Args args, uint64_t steps_left) = 0;
+  // The last reply is not needed any more.
+  virtual void release_reply() = 0;
 
   enum class Permission : uint8_t { kGranted, kDenied, kUnknownCommand };
   virtual uint64_t steps_to_check(command::Args args) const = 0;

@@ -90,6 +90,8 @@ class CommandHost final : public Host {
     return {reply_, steps + work, must_stop(reply)};
   }
 
+  void release_reply() override { std::string().swap(reply_); }
+
   // Only a pattern with a star before its end has to search a whole name.
   uint64_t steps_to_check(Args args) const override {
     if (keys_.script().user == nullptr) return 0;

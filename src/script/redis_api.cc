@@ -111,7 +111,10 @@ bool call_command(lua_State* lua) {
   // The arguments may fill all of the stack that Lua grants to a function.
   if (runs_full_lua()) lua_settop(lua, 0);
   push_reply(lua, answer.reply);
-  return !answer.reply.starts_with('-');
+  const bool succeeded = !answer.reply.starts_with('-');
+  constexpr size_t kKeptReplyBytesMax = 1 << 20;
+  if (answer.reply.size() > kKeptReplyBytesMax) current_host(lua).release_reply();
+  return succeeded;
 }
 
 int redis_call(lua_State* lua) {
