@@ -21,6 +21,7 @@ FULL_FREE_MIB = 60  # just below storage.min_free_bytes
 LEAST_FREE_MIB = 8
 SETTLING_SECONDS = 15
 RECOVERY_SECONDS = 40
+PROBE = [("SET", "probe", NOISE[:70_000]), ("DEL", "probe")]
 
 
 class Fault(Exception):
@@ -92,8 +93,10 @@ class Machines(contextlib.ExitStack):
         return min(map(operator.sub, free, taken)) // MIB
 
     def is_refusing(self):
-        replies = self.client().pipeline([("SET", "probe", NOISE[:70_000]), ("DEL", "probe")])
-        return "NOSPACE" in str(replies[0])
+        return "NOSPACE" in str(self.client().pipeline(PROBE)[0])
+
+    def wait_for_room(self):
+        self.insist(PROBE, "a write")
 
     def fill(self):
         """Makes the disks as small as their data. A file takes the rest."""

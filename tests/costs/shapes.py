@@ -73,7 +73,7 @@ HUGE = Shape("huge", 3, value_bytes=200_000, rounds=2000)
 MEDIUM = Shape("medium", 3, value_bytes=11_000)
 # One value that does not fit into the memory, but takes little room on the disk.
 VAST = Shape("vast", 200, value_bytes=MIB, compressible=True, rounds=1)
-# A script gets it as a command's reply, as Lua's values, and as its own reply. DUMP just takes it.
+# A script gets it as a command's reply, as Lua's values, and as its own reply.
 BULKY = Shape("bulky", 750, value_bytes=40_000, rounds=1)
 BULKIER = Shape("bulkier", 1500, value_bytes=40_000, rounds=1)
 # As vast as DUMP allows.

@@ -86,6 +86,8 @@ class Stage:
         self.send([("SELECT", calls.OTHER_DATABASE), ("FLUSHDB",)])
         for database in self.fresh:
             self.send([("SELECT", database), ("FLUSHDB",)])
+            # A stream would not take a refused entry again behind later ones.
+            self.machines.wait_for_room()
             if scene.kind == "none":
                 self.send(calls.FIXTURES)
             else:
@@ -93,7 +95,7 @@ class Stage:
         self.built = None
         if scene.disk == "full" or self.shape.compressible:
             self.machines.save()
-            self.machines.insist([("SET", "probe", NOISE[:70_000]), ("DEL", "probe")], "a write")
+            self.machines.wait_for_room()
 
     def prepare(self, case):
         if self.scene is None:
@@ -119,7 +121,7 @@ class Stage:
         questions.append((LENGTH.get(self.scene.kind, "STRLEN"), key))
         if self.scene.kind == "none":
             questions.append(("FUNCTION", "LIST"))
-        elif self.scene.shape != "vast":
+        elif self.scene.shape not in ("vast", "bulky", "bulkier"):
             questions.append(("DUMP", key))
         replies = self.machines.insist(questions, "reading the data")
         if isinstance(replies[-1], bytes):
