@@ -52,9 +52,13 @@ bool reserve_file_blocks(int file, size_t bytes) {
 
 }  // namespace
 
+uint64_t file_memory_room(const char* folder, uint64_t spare_bytes) {
+  const DiskSpace disk = disk_space(folder).value_or(DiskSpace());
+  return disk.free - std::min(disk.free, std::max(spare_bytes, disk.floor() / 3));
+}
+
 char* map_file_memory(const char* folder, size_t bytes, uint64_t spare_bytes) {
-  const std::optional<DiskSpace> disk = disk_space(folder);
-  if (!disk || disk->free < bytes + std::max(spare_bytes, disk->floor() / 3)) return nullptr;
+  if (file_memory_room(folder, spare_bytes) < bytes) return nullptr;
   const int file = open_nameless_file(folder);
   if (file < 0) return nullptr;
   void* memory = MAP_FAILED;

@@ -90,11 +90,13 @@ char* map_in_any_folder(const char* folder, size_t bytes) {
   return memory != nullptr ? memory : map_file_memory(temporary, bytes, 0);
 }
 
+std::array<char, PATH_MAX> copy_of_folder() {
+  const std::lock_guard lock(state.files_mutex);
+  return state.folder;
+}
+
 char* map_own_file(size_t bytes) {
-  std::unique_lock lock(state.files_mutex);
-  const std::array<char, PATH_MAX> folder = state.folder;
-  lock.unlock();
-  return map_in_any_folder(folder.data(), bytes);
+  return map_in_any_folder(copy_of_folder().data(), bytes);
 }
 
 char* take_from_shared_file(size_t bytes) {
@@ -149,6 +151,13 @@ bool is_needed_for(size_t bytes) {
 
 void count_ordinary(int64_t bytes) {
   state.ordinary_bytes.fetch_add(bytes, std::memory_order_relaxed);
+}
+
+uint64_t room_bytes() {
+  if (!state.enabled) return UINT64_MAX;
+  const auto in_memory = static_cast<uint64_t>(std::max<int64_t>(room_in(measure(), false), 0));
+  return in_memory + std::max(file_memory_room(copy_of_folder().data()),
+                              file_memory_room(state.temporary_folder.data()));
 }
 
 void* map(void* address, size_t bytes) {

@@ -21,6 +21,9 @@ bool is_needed_for(size_t bytes);
 // Ordinary memory was taken or, if negative, returned. The kernel only counts it once it is used.
 void count_ordinary(int64_t bytes);
 
+// How much more the process can take, from its memory and from the disks. Unlimited unless enabled.
+uint64_t room_bytes();
+
 // Maps zeros anywhere, or in place of the mapping at `address`. Null if the disk has no room.
 void* map(void* address, size_t bytes);
 // Call this before any memory is unmapped or replaced. Returns how much of it was overflow.

@@ -1,9 +1,11 @@
 #include "server/client/long_reads.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
 
+#include "base/overflow.h"
 #include "base/splitmix64.h"
 #include "base/stage_thread.h"
 #include "server/client/transaction_reads.h"
@@ -17,6 +19,9 @@ namespace {
 
 // The number of connections limits the reads that wait, and this the arguments that they hold.
 constexpr size_t kWaitingBytesMax = 64 << 20;
+constexpr uint64_t kAffordableBytesMin = 4 << 20;
+constexpr std::string_view kNoMemoryForReply =
+    "OOM the node has no memory left for this reply, and its disks are full: read less at once";
 
 size_t bytes_of(const LongRead& read) {
   size_t bytes = sizeof(LongRead);
@@ -125,6 +130,10 @@ void LongReads::Worker::run(LongRead& read) {
     read.outcome = LongRead::Outcome::kOverdue;
     return;
   }
+  // A read holds at most three times its reply. Unlike a write, it can be refused for that.
+  const uint64_t affordable = std::max(overflow::room_bytes() / 3, kAffordableBytesMin);
+  const size_t bytes_max = std::min<uint64_t>(reply_bytes_max(config), affordable);
+  const std::string_view too_long = bytes_max == affordable ? kNoMemoryForReply : kReplyTooLong;
   bool unchanged = false;
   const bool whole = reader_.look([&](const command::DataView& view) {
     read.revision = view.rows().applied_state().revision;
@@ -134,7 +143,7 @@ void LongReads::Worker::run(LongRead& read) {
     keys.set_uses(&uses_, read.touches);
     keys.script().user = read.account->in_scripts();
     unchanged = read_unless_changed(keys, read.watched, limits, read.commands, read.protocol,
-                                    reply_bytes_max(config), read.protocols);
+                                    bytes_max, read.protocols, too_long);
     read.hits = keys.hits();
     read.misses = keys.misses();
   });

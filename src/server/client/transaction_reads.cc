@@ -101,7 +101,7 @@ std::vector<resp::Protocol> data_protocols(const Session& session, const Users& 
 bool read_unless_changed(command::Keyspace& keys, std::span<const command::Watched> watched,
                          const command::ArgumentLimits& limits, RunningTransaction& running,
                          resp::Protocol protocol, size_t bytes_max,
-                         std::span<const resp::Protocol> protocols) {
+                         std::span<const resp::Protocol> protocols, std::string_view too_long) {
   running.data_replies.clear();
   running.cut = false;
   running.scripts.begin(running.scripts.with_arguments);
@@ -122,7 +122,7 @@ bool read_unless_changed(command::Keyspace& keys, std::span<const command::Watch
       running.cut = true;
       text.clear();
       text.shrink_to_fit();
-      resp::ReplyWriter(text, reply.protocol()).error(kReplyTooLong);
+      resp::ReplyWriter(text, reply.protocol()).error(too_long);
       bytes_max = 0;
     }
     bytes_max -= std::min(bytes_max, text.size());

@@ -9,6 +9,7 @@
 
 #include "command/batch.h"
 #include "command/table.h"
+#include "server/client_memory.h"
 #include "server/session/session.h"
 #include "state/keyspace.h"
 
@@ -38,10 +39,11 @@ std::vector<resp::Protocol> data_protocols(const Session& session, const Users& 
                                            const std::vector<QueuedCommand>& commands);
 
 // Replaces `running.data_replies` with new replies. Once they take more than `bytes_max` together,
-// the rest are errors. False if a watched key has changed; then nothing was read.
+// the rest are the error `too_long`. False if a watched key has changed; then nothing was read.
 bool read_unless_changed(command::Keyspace& keys, std::span<const command::Watched> watched,
                          const command::ArgumentLimits& limits, RunningTransaction& running,
                          resp::Protocol protocol, size_t bytes_max,
-                         std::span<const resp::Protocol> protocols = {});
+                         std::span<const resp::Protocol> protocols = {},
+                         std::string_view too_long = kReplyTooLong);
 
 }  // namespace kvorum::server
