@@ -18,6 +18,7 @@ TEMPORARY_MIB = 100
 # Resident memory also counts the program's code, and memory that the node has moved to files.
 BEYOND_MEMORY_MIB = 64
 FULL_FREE_MIB = 60  # just below storage.min_free_bytes
+GAPS_MIB_MAX = 32  # half of it
 LEAST_FREE_MIB = 8
 SETTLING_SECONDS = 15
 RECOVERY_SECONDS = 40
@@ -99,11 +100,14 @@ class Machines(contextlib.ExitStack):
         self.insist(PROBE, "a write")
 
     def fill(self):
-        """Makes the disks as small as their data. A file takes the rest."""
+        """Makes the disks as small as their data. A file takes the rest. A node also counts the
+        gaps that removals have left in its files, so the file grows until the node refuses."""
+        began = time.monotonic()
 
         def is_full():
+            gaps_mib = min(max(int(4 * (time.monotonic() - began)) - 8, 0), GAPS_MIB_MAX)
             for node in self.majority:
-                take_all_but(FULL_FREE_MIB * MIB, node.folder / "ballast")
+                take_all_but((FULL_FREE_MIB - gaps_mib) * MIB, node.folder / "ballast")
                 take_all_but(0, self.temporary[node] / "ballast")
             return self.is_refusing()
 

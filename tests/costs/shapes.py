@@ -39,6 +39,7 @@ class Shape:
     rounds: int = 3  # of a call in one script or transaction
     groups: int = 1
     is_crowd: bool = False  # a case calls its command for each of the keys or groups
+    is_bulky: bool = False  # a small node has room for neither copies nor a dump of it
 
     def key(self, at):
         start = at * 4001 % 900_000
@@ -74,8 +75,8 @@ MEDIUM = Shape("medium", 3, value_bytes=11_000)
 # One value that does not fit into the memory, but takes little room on the disk.
 VAST = Shape("vast", 200, value_bytes=MIB, compressible=True, rounds=1)
 # A script gets it as a command's reply, as Lua's values, and as its own reply.
-BULKY = Shape("bulky", 750, value_bytes=40_000, rounds=1)
-BULKIER = Shape("bulkier", 1500, value_bytes=40_000, rounds=1)
+BULKY = Shape("bulky", 750, value_bytes=40_000, rounds=1, is_bulky=True)
+BULKIER = Shape("bulkier", 1500, value_bytes=40_000, rounds=1, is_bulky=True)
 # As vast as DUMP allows.
 PACKED = Shape("packed", 24, value_bytes=MIB, compressible=True)
 # A list whose elements all name the same long string.

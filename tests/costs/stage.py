@@ -80,7 +80,7 @@ class Stage:
     def build(self):
         scene = self.scene
         self.machines.make_room()
-        is_large = self.shape.is_crowd or self.shape in (shapes.BULKY, shapes.BULKIER)
+        is_large = self.shape.is_crowd or self.shape.is_bulky
         has_copies = scene.disk == "full" and not is_large and scene.kind != "none"
         self.fresh, self.is_worn = list(range(COPIES if has_copies else 1)), False
         self.send([("SELECT", calls.OTHER_DATABASE), ("FLUSHDB",)])
@@ -121,7 +121,7 @@ class Stage:
         questions.append((LENGTH.get(self.scene.kind, "STRLEN"), key))
         if self.scene.kind == "none":
             questions.append(("FUNCTION", "LIST"))
-        elif self.scene.shape not in ("vast", "bulky", "bulkier"):
+        elif self.scene.shape != "vast" and not self.shape.is_bulky:
             questions.append(("DUMP", key))
         replies = self.machines.insist(questions, "reading the data")
         if isinstance(replies[-1], bytes):
@@ -144,7 +144,7 @@ class Stage:
         is_similar = keys == 1 and isinstance(length, int) and 0.9 < length / self.length < 1.1
         if self.scene.shape == "vast" and is_similar:
             self.is_worn, self.built = True, now
-        elif now != self.built or self.shape.keys > 1:
+        elif now != self.built or self.shape.keys > 1 or self.shape.is_bulky:
             self.fresh.pop(0)
             self.built = None
         if case.form.row.name == "flushall" and case.disk == "full":
