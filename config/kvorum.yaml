@@ -545,8 +545,8 @@ scripts:
   #max_steps: 1000000000
 
   # Memory use at which a Lua script is stopped and rolled back. If you do not set this option, the
-  # limit is a quarter of storage.cache_bytes, from 64 MiB to 1 GiB, or an eighth of the memory if
-  # there is less than 512 MiB.
+  # limit is a quarter of storage.cache_bytes, from 64 MiB to 1 GiB. With less than 512 MiB of
+  # memory, it is 32 MiB.
   # CONFIG SET scripts.max_memory_bytes
   #max_memory_bytes: 1GiB
 

@@ -324,8 +324,8 @@ void add_scripts(Rows& rows) {
       {"scripts.max_memory_bytes", "scripts.max_memory_bytes", "", kAtRunTime,
        noted(FIELD(given.max_memory_bytes), bytes(FIELD(scripts.max_memory_bytes), kMiB, kGiB)),
        "Memory use at which a Lua script is stopped and rolled back. If you do not set this "
-       "option, the limit is a quarter of storage.cache_bytes, from 64 MiB to 1 GiB, or an "
-       "eighth of the memory if there is less than 512 MiB."});
+       "option, the limit is a quarter of storage.cache_bytes, from 64 MiB to 1 GiB. With less "
+       "than 512 MiB of memory, it is 32 MiB."});
 }
 
 void add_watch(Rows& rows) {

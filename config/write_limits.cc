@@ -19,10 +19,14 @@ constexpr WriteLimits limits_in(const Config::Server& server, const Config::Stor
           scripts.max_steps, scripts.max_memory_bytes};
 }
 
-// A script may use its limit twice at a time: for its values, and for a command's or its own reply.
-uint64_t script_bytes_min() {
-  static const uint64_t bytes = std::min(kEarlierDefaults.script_bytes, machine_memory_bytes() / 8);
-  return bytes;
+// A script may use its limit twice at a time: for its values, and for a reply. Each member runs it
+// with the limit of the node that received it, so small machines all have that of the smallest.
+uint64_t default_script_bytes(const Config& config) {
+  constexpr uint64_t kSmallMachineBytes = 512 << 20;
+  constexpr uint64_t kOfSmallMachines = 32 << 20;
+  static const bool is_small = machine_memory_bytes() < kSmallMachineBytes;
+  if (is_small) return kOfSmallMachines;
+  return std::max(cache_bytes_of(config) / 4, kEarlierDefaults.script_bytes);
 }
 
 }  // namespace
@@ -33,8 +37,7 @@ WriteLimits write_limits_of(const Config& config, FeatureLevel feature_level) {
   if (feature_level.has_any_size()) {
     // Otherwise a runaway script would end a node in a small container, and again at each replay.
     if (!config.given.max_memory_bytes && limits.script_bytes == defaults.script_bytes) {
-      limits.script_bytes =
-          std::clamp(cache_bytes_of(config) / 4, script_bytes_min(), limits.script_bytes);
+      limits.script_bytes = std::min(default_script_bytes(config), limits.script_bytes);
     }
     return limits;
   }
