@@ -80,14 +80,15 @@ storage::StoreStats DiskWatch::measure(storage::Store& store, uint64_t min_free_
   state_.store_dirty_bytes.store(stats.cache_bytes_dirty);
   if (low_ != state_.disk_low.load()) blame_backups(stats.file_bytes);
   is_emptied_ = stats.is_emptied;
-  keep_free(follow_margin(stats, min_free_bytes),
-            wants_reserve ? reserve_bytes_for(disk, stats.file_bytes, min_free_bytes) : 0);
+  const uint64_t reserve_bytes =
+      wants_reserve ? reserve_bytes_for(disk, stats.file_bytes, min_free_bytes) : 0;
+  keep_free(follow_margin(stats, min_free_bytes), reserve_bytes);
   // Other files stop a little earlier than writes, which go on while such a file is written.
   const uint64_t needed = bytes_min_.load() + disk.unit() / 2;
   const uint64_t kept = needed - std::min(needed, state_.reserve_bytes.load());
   state_.spare_room->keep_free(kept);
   overflow::keep_free(kept);
-  OwnRoom own = room_for_budget(disk, min_free_bytes);
+  OwnRoom own = room_for_budget(disk, min_free_bytes, reserve_bytes);
   own.used = used;
   state_.space.measured(own);
   return stats;
@@ -161,15 +162,15 @@ void DiskWatch::keep_free(uint64_t margin, uint64_t reserve_bytes) {
 
 // Half, because a large write may be on the disk twice: spilled, and in the store. While the disk
 // is not low, ordinary writes must fit, so they may take a part of the margin. The spare ends above
-// the floor, and leaves the reserve. It also counts what is not written yet, or it would be renewed
-// without limit while changes accumulate in memory.
-OwnRoom DiskWatch::room_for_budget(DiskSpace disk, uint64_t min_free_bytes) const {
+// the floor, and leaves room for the whole reserve, even if a checkpoint has borrowed that. It also
+// counts what is not written yet, or it would be renewed without limit while changes accumulate.
+OwnRoom DiskWatch::room_for_budget(DiskSpace disk, uint64_t min_free_bytes,
+                                   uint64_t reserve_bytes) const {
   const uint64_t free = room();
   const uint64_t margin = bytes_min_.load();
   const uint64_t above_margin = free - std::min(free, margin);
   const uint64_t of_margin = std::max(std::min(min_free_bytes, disk.unit()) / 4, kRoomBytesMin);
-  const uint64_t never_spare =
-      disk.unit() / 2 + state_.reserve_bytes.load() + state_.store_dirty_bytes.load();
+  const uint64_t never_spare = disk.unit() / 2 + reserve_bytes + state_.store_dirty_bytes.load();
   return {.room = state_.disk_low.load() ? 0 : above_margin / 2 + of_margin,
           .spare = std::min(free - std::min(free, never_spare), disk.unit()) / 4,
           .lacking = margin - std::min(margin, free)};

@@ -62,7 +62,7 @@ class DiskWatch {
 
   void follow_shortage(const storage::StoreStats& stats, uint64_t min_free_bytes);
   uint64_t room_made(const storage::StoreStats& stats, uint64_t min_free_bytes) const;
-  OwnRoom room_for_budget(DiskSpace disk, uint64_t min_free_bytes) const;
+  OwnRoom room_for_budget(DiskSpace disk, uint64_t min_free_bytes, uint64_t reserve_bytes) const;
   void blame_backups(uint64_t file_bytes);
   bool resize_reserve(uint64_t bytes);
   uint64_t room() const;

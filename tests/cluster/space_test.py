@@ -155,6 +155,21 @@ class Directed(unittest.TestCase):
             self.assertEqual(node.restart().call("DEL", *keys), len(keys))
             wait_writable(node)
 
+    def test_edits_do_not_take_the_room_of_a_borrowed_reserve(self):
+        with capped_cluster([(300, 256)]) as cluster:
+            node = cluster.nodes[0]
+            self.assertEqual(pipeline(node, [("SET", "key", 1), ("SAVE",)]), ["OK", "OK"])
+            node.kill()
+            os.truncate(node.folder / "data/reserve", MIB)
+            take_all_but(50 * MIB, node.folder / "other")
+            node.start()
+
+            def is_refused():
+                return lacks_space(pipeline(node, [("PERSIST", "key"), ("EXPIRE", "key", 900)])[1])
+
+            harness.wait_until(is_refused, "a deadline is refused")
+            self.assertEqual(node.call("DEL", "key"), 1)
+
     def test_long_requests_do_not_block_the_log(self):
         def names(megabytes):
             return [b"%060000d" % number for number in range(megabytes * MIB // 60_000)]
