@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -122,6 +123,9 @@ class Executor {
 
   // See Keyspace::sort_bytes().
   void set_sort_bytes(uint64_t bytes) { sort_bytes_ = bytes; }
+
+  // See Meter::ask_for_memory().
+  void ask_for_memory(std::function<bool()> ask) { one_meter_.ask_for_memory(std::move(ask)); }
 
   // The weight of the last call's changes.
   uint64_t weight() const { return weight_; }

@@ -298,6 +298,7 @@ void Node::make_stages(raft::Recovered recovered, const replica::Incarnation& in
   applier_->limit_events(log_memory_of(config_).event_bytes);
   if (!state_.read_only.load()) applier_->allow_early_execution();
   applier_->set_sort_bytes(std::max(command::kSortBytesMin, config_.storage.cache_bytes / 8));
+  applier_->pause_with([this] { disk_.wait_for_room(); });
   write_host_.host(*applier_);
   snapshotter_ = std::make_unique<replica::Snapshotter>(*store_, clock_, state_, loops_,
                                                         snapshotter_thread_.waker());
@@ -532,6 +533,7 @@ void Node::shut_down() {
   notify_service_manager("STOPPING=1");
   disk_.begin_to_stop();
   applier_->end_early_execution();
+  applier_->stop_waiting();
   tick_timer_.reset();
   // The applier may be waiting for a write-back that has no room.
   if (gives_up_store()) state_.additions_stop.store(true);

@@ -58,6 +58,7 @@ Applier::Applier(storage::Store& store, const command::CommandTable& table, cons
       mailbox_(kUnboundedMailbox, waker),
       waker_(waker) {
   executor_.set_key_uses(state.key_uses);
+  executor_.ask_for_memory([this] { return headroom_.allows_more(); });
 }
 
 void Applier::attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapshotter) {
@@ -91,6 +92,7 @@ bool Applier::is_brief(const Message& message) {
 
 void Applier::post(Message message) {
   if (!is_brief(message)) lengthy_.fetch_add(1);
+  if (std::holds_alternative<Install>(message)) installs_.fetch_add(1);
   mailbox_.post(std::move(message));
 }
 
@@ -113,8 +115,8 @@ bool Applier::drain_briefly() {
 
 void Applier::handle_inbox() {
   const auto lengthy = static_cast<int>(std::ranges::count(inbox_, false, is_brief));
+  is_inbox_lengthy_ = lengthy > 0;
   state_.executing.begin();
-  entries_.clear();
   std::optional<CommittedEntry> proposed;
   bool is_overdue = false;
   for (Message& message : inbox_) {
@@ -128,6 +130,7 @@ void Applier::handle_inbox() {
       apply(entries_);
       take_back_early();
       install(std::get<Install>(message));
+      installs_.fetch_sub(1);
     }
   }
   inbox_.clear();
@@ -138,7 +141,7 @@ void Applier::handle_inbox() {
   lengthy_.fetch_sub(lengthy);
 }
 
-// Empties `entries`.
+// Empties `entries`, except for those that have given way to a snapshot, which may still fail.
 void Applier::apply(std::vector<CommittedEntry>& entries) {
   if (state_.rebuild_from.load(std::memory_order_relaxed) != 0) return skip(entries);
   if (!entries.empty() && note_commit_) note_commit_(entries.back().entry->id);
@@ -148,13 +151,15 @@ void Applier::apply(std::vector<CommittedEntry>& entries) {
   std::erase_if(entries, [applied](const CommittedEntry& committed) {
     return committed.entry->id.index <= applied;
   });
-  for (Chunk rest(entries); !rest.empty() && !state_.loading.abandoned();) {
+  Chunk rest(entries);
+  while (!rest.empty() && !state_.loading.abandoned()) {
     const size_t count = apply_some(rest);
+    if (count == 0) break;
     const raft::Entry& last = *rest[count - 1].entry;
     if (is_check(last)) begin_check(last);
     rest = rest.subspan(count);
   }
-  entries.clear();
+  entries.erase(entries.begin(), entries.end() - std::ssize(rest));
 }
 
 // A wrong state must not be changed any further. After a snapshot has replaced it, these entries
@@ -215,7 +220,7 @@ void Applier::install(Install& request) {
 }
 
 // Executes the first entry, and as many of the next ones as fit into its transaction. Returns how
-// many.
+// many, which is 0 only if the first has given way (Headroom::wait).
 size_t Applier::apply_some(Chunk entries) {
   const bool replays = is_recovered(entries.front());
   if (replays) {
@@ -233,7 +238,9 @@ size_t Applier::apply_some(Chunk entries) {
     const std::optional<Attempt> attempted = attempt(entries.subspan(done), round);
     if (!attempted) {
       take_back(before, round.live.events);
-      continue;
+      if (headroom_.wait(installs_)) continue;
+      clients_.events_skipped();  // those of its earlier parts
+      return 0;
     }
     done += attempted->entries;
     part = attempted->part;
@@ -314,6 +321,7 @@ std::optional<Applier::Attempt> Applier::execute_some(Chunk entries,
                                                       Round& round, bool brief) {
   using command::Executed;
   command::EventBatch* const events = round.wants_events ? &round.live.events : nullptr;
+  headroom_.begin(is_inbox_lengthy_ && !brief && !early_);
   Attempt done;
   uint64_t bytes_max = kTransactionBytes;
   for (uint64_t bytes = 0; done.entries < entries.size() && bytes < bytes_max;) {
@@ -342,6 +350,7 @@ bool Applier::commit(storage::Transaction& transaction, const Round& round, bool
   show_up_to(part ? executed_.index.next() : executed_.index);
   if (round.replays) state_.loading.note_replayed(executed_.revision);
   if (!transaction.commit()) return false;
+  headroom_.committed();
   if (command::AuditRecorder* audit = executor_.audit()) {
     audit->committed({executed_.index.value(), executed_.items_done});
   }

@@ -20,6 +20,7 @@
 #include "base/waker.h"
 #include "command/executable.h"
 #include "command/executor.h"
+#include "replica/headroom.h"
 #include "replica/members/term_history.h"
 #include "replica/node_state.h"
 #include "replica/stage_messages.h"
@@ -49,6 +50,10 @@ class Applier final : public Stage {
   void limit_events(size_t bytes) { event_bytes_max_ = std::min(event_bytes_max_, bytes); }
   // Likewise. `note` gets the last committed entry before any client can hear of that entry.
   void on_commit(std::function<void(raft::EntryId)> note) { note_commit_ = std::move(note); }
+  // Likewise. See Headroom::pause_with().
+  void pause_with(std::function<void()> pause) { headroom_.pause_with(std::move(pause)); }
+  // Any thread. See Headroom::stop().
+  void stop_waiting() { headroom_.stop(); }
   // Before the stage runs, or on its thread.
   TermHistory stored_terms();
   // Returns whether commands from another node could be executed here. Called from any thread.
@@ -191,10 +196,13 @@ class Applier final : public Stage {
   Snapshotter* snapshotter_ = nullptr;
   std::unique_ptr<storage::Writer> writer_;
   command::Executor executor_;
+  Headroom headroom_{state_, clock_};
   Mailbox<Message> mailbox_;
   Waker& waker_;
   std::vector<Message> inbox_;
-  std::atomic<int> lengthy_{0};  // messages that are not brief, from before they are posted
+  std::atomic<int> lengthy_{0};    // messages that are not brief, from before they are posted
+  bool is_inbox_lengthy_ = false;  // so no client loop handles it
+  std::atomic<int> installs_{0};   // from before they are posted
   std::vector<CommittedEntry> entries_;
   std::atomic<int> checks_{0};   // checks whose view is still open
   bool skipped_enough_ = false;  // see NodeState::rebuild_log_bytes

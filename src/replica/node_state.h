@@ -231,6 +231,10 @@ struct NodeState {
   bool lacks_space() const { return refuses_writes() || space.is_used_up(); }
   // Written by the raft stage: no leader with room goes on accepting data without this node.
   std::atomic<bool> additions_stop{false};
+  // Written by the applier: it waits, because a write fits neither the memory nor the disks.
+  std::atomic<bool> lacks_headroom{false};
+  // Set by LackOfRoom, and cleared by the applier: a majority with room goes on without this node.
+  std::atomic<bool> is_spared{false};
   // Written by the raft stage of a leader: the least that another voter lacks; 0: all have room.
   std::atomic<uint64_t> disk_lacking_elsewhere{0};
   // Written by DiskWatch: the pages that a burst of small commands changes could fill the disk.

@@ -18,6 +18,7 @@ constexpr uint64_t kAmpleRoomBytes = 1 << 30;
 constexpr uint64_t kGuessedBytesMax = 64 << 20;
 // More than the events of an ordinary part of an entry, so that a full disk leaves no gap for it.
 constexpr uint64_t kHistoryRoomMin = 8 << 20;
+constexpr uint64_t kUnaskedBytesMax = 1 << 20;
 constexpr size_t kRecentRows = 4096;
 // A renewal may change so much of a string for free, such as a time in it.
 constexpr int64_t kRenewedBytesMax = 256;
@@ -87,9 +88,9 @@ storage::Transaction& Meter::begin(storage::Transaction& transaction, UnixMillis
   budget_ = stored_ = read_space_budget(transaction);
   metered_ = budget_.has_value();
   exact_ = metered_ && budget_->room() < kAmpleRoomBytes;
-  stopped_ = cut_ = erased_all_ = false;
+  stopped_ = cut_ = erased_all_ = lacks_memory_ = false;
   history_bytes_ = transaction.applied_state().history.bytes;
-  guessed_bytes_ = bytes_after_stop_ = 0;
+  guessed_bytes_ = bytes_after_stop_ = unasked_bytes_ = 0;
   counts_ = {};
   ++counts_begun_;
   room_of_write_.reset();
@@ -153,7 +154,12 @@ void Meter::note_guess(uint64_t bytes) {
 }
 
 void Meter::note_changed(uint64_t bytes) {
-  if (stopped_) cut_ = (bytes_after_stop_ += bytes) > limits_.bytes_before_cut;
+  if (stopped_) {
+    cut_ = (bytes_after_stop_ += bytes) > limits_.bytes_before_cut;
+  } else if ((unasked_bytes_ += bytes) > kUnaskedBytesMax && room_of_write_ && has_memory_) {
+    unasked_bytes_ = 0;
+    stopped_ = lacks_memory_ = !has_memory_();
+  }
 }
 
 void Meter::count(int64_t growth, uint64_t changed) {

@@ -6,10 +6,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "state/space_budget.h"
@@ -49,6 +51,9 @@ class Meter : public storage::Transaction {
   // Call this after HistoryRecorder::end().
   void end();
   void set_limit(uint64_t limit, uint64_t spare);
+  // A large write asks for each MiB that it changes. If the answer is no, the write is stopped, but
+  // as by a failure of the store: it is not refused, and must be repeated.
+  void ask_for_memory(std::function<bool()> has_memory) { has_memory_ = std::move(has_memory); }
 
   // Call these around each write of a client. Other changes are counted, but never refused.
   virtual void begin_write();
@@ -60,7 +65,7 @@ class Meter : public storage::Transaction {
   virtual uint64_t room_left() const;
   bool stopped() const { return stopped_; }
   // Unlike failed(), this is not true for a write that was only stopped.
-  bool store_failed() const { return inner_->failed(); }
+  bool store_failed() const { return lacks_memory_ || inner_->failed(); }
 
   void put(std::string_view key, const storage::KeyHeader& header, std::string_view value) override;
   size_t put_header(std::string_view key, const storage::KeyHeader& header) override;
@@ -203,6 +208,9 @@ class Meter : public storage::Transaction {
   uint64_t history_bytes_ = 0;  // at begin()
   uint64_t guessed_bytes_ = 0;
   uint64_t bytes_after_stop_ = 0;
+  std::function<bool()> has_memory_;
+  uint64_t unasked_bytes_ = 0;
+  bool lacks_memory_ = false;
   Counts counts_;
   uint64_t counts_begun_ = 1;
   uint64_t event_bytes_ = 0;  // at begin_write()

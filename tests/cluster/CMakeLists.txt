@@ -164,6 +164,8 @@ kvorum_process_test(cluster.largest_requests SCRIPT largest/largest_requests_tes
   LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.working_memory SCRIPT largest/working_memory_test.py SECONDS 15
   LOAD 2 LABELS cluster long)
+kvorum_process_test(cluster.headroom SCRIPT largest/headroom_test.py SECONDS 60
+  LABELS cluster long)
 kvorum_process_test(cluster.loading SCRIPT loading_test.py SECONDS 15 LOAD 2 LABELS cluster long)
 kvorum_process_test(cluster.loading_subscribers SCRIPT loading_subscribers_test.py SECONDS 25 LOAD 2
   LABELS cluster long)

@@ -5,8 +5,10 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/feature_level.h"
@@ -58,6 +60,9 @@ class CommandRunner {
   void keep_history(uint64_t max_bytes, uint64_t max_age_ms = 0);
   // Executes a batch as one entry, commits it and returns the replies.
   std::vector<std::string> apply(std::string batch);
+
+  // See Meter::ask_for_memory().
+  void ask_for_memory(std::function<bool()> ask) { executor_.ask_for_memory(std::move(ask)); }
 
   // The events of the last entry, as worded() shows them.
   std::vector<std::string> events() const;

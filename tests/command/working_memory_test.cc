@@ -260,6 +260,25 @@ TEST_P(LongElements, NameKeysFieldsAndConsumers) {
             fmt::format(R"([1, "2-0", "2-0", [["{}", "1"]]])", name));
 }
 
+TEST_P(LittleMemory, AWriteThatLacksMemoryIsRepeatedWithTheSameResult) {
+  BatchBuilder budget;
+  budget.add_space_budget(512 << 20, 0);
+  const std::string entry = budget.take();
+  run.apply(entry);
+  roomy.apply(entry);
+  Words hash = words("HSET hash");
+  for (int i = 0; i < 300; ++i)
+    hash.insert(hash.end(), {std::to_string(i), std::string(9000, 'v')});
+  const char* const copies = "for i = 1, 3 do redis.pcall('COPY', 'hash', i) end return 1";
+  for (const Words& write : {hash, words("COPY hash copy"), Words{"EVAL", copies, "0"}}) {
+    run.ask_for_memory([asked = 0]() mutable { return ++asked != 2; });
+    run.retries = 0;
+    EXPECT_THAT(both(write), ::testing::AnyOf("1", "300"));
+    EXPECT_EQ(run.retries, 1U) << write[0];
+    EXPECT_TRUE(run.contents() == roomy.contents()) << write[0];
+  }
+}
+
 // A writer that counts strings only gets their bytes from a handler that has built them aside.
 TEST_P(LittleMemory, RepliesOfUnknownLengthAreNotBuiltAside) {
   const std::string text(5000, 'x');

@@ -96,6 +96,11 @@ class Machines(contextlib.ExitStack):
     def is_refusing(self):
         return "NOSPACE" in str(self.client().pipeline(PROBE)[0])
 
+    def is_budget_used_up(self):
+        """The last node has room, if there are several, so only the budget makes it refuse."""
+        with harness.Client(self.nodes[-1].port, timeout=120) as client:
+            return "NOSPACE" in str(client.pipeline(PROBE)[0])
+
     def wait_for_room(self):
         self.insist(PROBE, "a write")
 
@@ -109,7 +114,7 @@ class Machines(contextlib.ExitStack):
             for node in self.majority:
                 take_all_but((FULL_FREE_MIB - gaps_mib) * MIB, node.folder / "ballast")
                 take_all_but(0, self.temporary[node] / "ballast")
-            return self.is_refusing()
+            return self.is_refusing() and self.is_budget_used_up()
 
         harness.wait_until(is_full, "the disk is full", RECOVERY_SECONDS, 0.02, ignore=OSError)
 

@@ -56,6 +56,7 @@ bool LackOfRoom::heard(raft::NodeId from, const std::vector<std::string>& note) 
   const std::optional<uint64_t> bytes = parse_number<uint64_t>(note[3]);
   if (held && bytes && from == core_.leader() && *applied == progress_ &&
       std::exchange(awaits_answer_, false)) {
+    state_.is_spared.store(true);
     consider(raft::Index(*held), *bytes);
   }
   return true;
@@ -111,7 +112,9 @@ void LackOfRoom::consider(raft::Index held, uint64_t leader_bytes) {
   // Otherwise a quota is used up, or the disk is failing.
   const bool is_short = free < needed + 2 * state_.store_dirty_bytes.load();
   // A small store is not what fills the disk.
-  const bool helps = is_short && needed <= free_afterwards && own_bytes >= kRebuildSlackBytes;
+  const bool is_in_the_way = is_short && own_bytes >= kRebuildSlackBytes;
+  // A snapshot also gets this node past a write that it cannot hold.
+  const bool helps = needed <= free_afterwards && (is_in_the_way || state_.lacks_headroom.load());
   good_answers_ = helps && is_stuck() && core_.status().last.index <= held ? good_answers_ + 1 : 0;
   if (good_answers_ < kGoodAnswersMin) return;
   log_warning(
