@@ -62,6 +62,14 @@ if(NOT KVORUM_SANITIZE MATCHES thread)
   kvorum_process_test(cluster.upgrade SCRIPT upgrade_test.py LABELS cluster IN_CI_WITH address)
   kvorum_process_test(cluster.releases SCRIPT releases/releases_test.py SECONDS 6 LABELS cluster
     IN_CI_WITH address)
+  kvorum_process_test(cluster.released_copies SCRIPT releases/copies_test.py
+    SECONDS 10 LABELS cluster)
+  kvorum_process_test(cluster.released_cluster SCRIPT releases/cluster_test.py
+    SECONDS 10 LABELS cluster)
+  kvorum_process_test(cluster.released_postponed SCRIPT releases/postponed_test.py
+    SECONDS 10 LABELS cluster)
+  kvorum_process_test(cluster.released_agent_state SCRIPT releases/agent_state_test.py
+    SECONDS 10 LABELS cluster)
   kvorum_process_test(cluster.eviction_upgrade SCRIPT releases/eviction_test.py SECONDS 8
     LABELS cluster)
   kvorum_process_test(cluster.agents_upgrade SCRIPT releases/agents_test.py LABELS cluster)
@@ -95,17 +103,6 @@ target_link_libraries(damage_store PRIVATE kvorum_options kvorum_storage)
 
 kvorum_process_test(cluster.grace SCRIPT grace_test.py SECONDS 30 LABELS cluster long
   ENVIRONMENT ${fault_libraries})
-
-foreach(commit b9e1e32 86fee3a 394bd693 a5265e36)
-  kvorum_process_test(cluster.programs_of_${commit} SCRIPT releases/programs_test.py
-    ARGUMENTS ${commit} SECONDS 1800 TIMEOUT 10800 LABELS cluster release)
-  # Some of these tests have time limits that assume an idle machine.
-  set_tests_properties(${KVORUM_TEST_PREFIX}cluster.programs_of_${commit} PROPERTIES RUN_SERIAL TRUE)
-endforeach()
-if(NOT KVORUM_SANITIZE)
-  kvorum_process_test(cluster.programs_of_a5265e36_packaging SCRIPT releases/programs_test.py
-    ARGUMENTS a5265e36 --packaging SECONDS 1300 LOAD 2 TIMEOUT 7200 LABELS packaging release)
-endif()
 
 kvorum_process_test(cluster.all_commands SCRIPT all_commands_test.py SECONDS 6 LOAD 3 LABELS cluster
   ENVIRONMENT KVORUM_SECONDS=3)

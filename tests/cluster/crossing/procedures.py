@@ -7,7 +7,7 @@ from tests.clients import harness
 from tests.cluster.crossing.machine import Machine
 from tests.cluster.nodes import WAIT_SECONDS, with_faults
 from tests.cluster.releases.content import OPTIONS, content
-from tests.cluster.releases.releases_test import RELEASES, difference, unpack
+from tests.cluster.releases.stored import RELEASES, difference, unpack
 from tests.cluster.upgrade_test import LEVEL, wait_level
 
 OWN_DATABASE = 16  # no release has it, so our writes do not change what a release stored
@@ -88,7 +88,7 @@ class NewCluster(Upgrade):
     """A subcommand begins a new cluster. It is run again unless it has succeeded."""
 
     def __init__(self, parent, name, *subcommand):
-        super().__init__(parent, RELEASES[-1], name)
+        super().__init__(parent, [*RELEASES][-1], name)
         self.subcommand = list(subcommand)
         for number in range(OWN_DATABASE):
             self.expected[f"database {number}"]["history"] = []

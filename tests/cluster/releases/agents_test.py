@@ -5,7 +5,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.releases.content import OPTIONS
-from tests.cluster.releases.releases_test import raise_level, unpack
+from tests.cluster.releases.stored import raise_level, unpack
 from tests.cluster.upgrade_test import HOLD
 from tests.consul.agent_process import AgentProcess
 from tests.consul.agents import NODE_NAME, Agent

@@ -1,10 +1,12 @@
 """Everything that a node stores, as its clients see it, in a form that JSON can hold."""
 
 import hashlib
+import json
 
 # The events of a stored folder are as old as the folder.
 OPTIONS = ["--storage.wal-segment-bytes", "1MiB", "--watch.history.max-age", "0"]
 SCRIPT = "return redis.call('sadd', KEYS[1], redis.call('spop', KEYS[2]), math.random(1000))"
+SETTINGS = ["cache.databases", "watch.history.secret_prefixes"]
 
 
 def as_json(reply):
@@ -67,4 +69,15 @@ def content(client, level):
     found["users"] = sorted(as_json(client.call("ACL", "LIST")))
     found["functions"] = as_json(client.call("FUNCTION", "LIST", "WITHCODE"))
     found["scripts"] = client.call("SCRIPT", "EXISTS", hashlib.sha1(SCRIPT.encode()).hexdigest())
+    if level >= 11:
+        found["settings"] = [as_json(client.call("CONFIG", "GET", name)) for name in SETTINGS]
     return found
+
+
+def status(client, name, kind=int):
+    flat = client.call("RAFT", "STATUS")
+    return kind(dict(zip(flat[::2], flat[1::2])).get(name.encode(), 0))
+
+
+def describe(client, level, path):
+    path.write_text(json.dumps({"level": level, "content": content(client, level)}))

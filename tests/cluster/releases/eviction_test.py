@@ -8,7 +8,7 @@ from tests.clients import harness
 from tests.cluster.eviction import caches
 from tests.cluster.eviction.caches import names, pools, write
 from tests.cluster.releases.content import OPTIONS, content
-from tests.cluster.releases.releases_test import difference, raise_level, unpack
+from tests.cluster.releases.stored import difference, raise_level, unpack
 from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, wait_level
 
 VERSION_1_0 = "a5265e36"

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Stores what a release writes, for releases_test.py. Run it once for each release:
+"""Stores what a release writes, for the tests in this folder. Run it once for each release and for
+each kind of data that the release has:
 
-    KVORUM_BINARY=<the release's kvorum> tests/cluster/releases/make_folders.py <its commit>
+    KVORUM_BINARY=<the release's kvorum> tests/cluster/releases/make_folders.py <its commit> [kind]
 
-The archive <commit>.tar.xz has these folders, and next to each a JSON file with its content as the
-release reported it:
+Without a kind, it makes <commit>.tar.xz. That archive has these folders, and next to each a JSON
+file with its content as the release reported it:
 
     kept      a killed node with every write of writes.py in its checkpoint, and again in its log
     flushed   the same with a large FLUSHALL at the beginning of the log
@@ -14,24 +15,29 @@ release reported it:
     overfull  a node that ended at every start, because the 40 copies of a hash in its log fit
               neither its disk nor its memory. Only at feature level 10; making it needs root
 
-With the further argument `sorts` and version 1.1, it makes <commit>-sorts.tar.xz, which also needs
-root. It has a folder for each of SORTS, whose node ended at every start.
+With a kind, it makes <commit>-<kind>.tar.xz:
+
+    sorts     a folder for each of SORTS, whose node ended at every start. Only version 1.1; needs
+              root
+    copies, cluster, postponed, agent_state
+              see the function `make` in <kind>_test.py. `postponed` needs root
 """
 
-import json
+import argparse
+import importlib
 import pathlib
 import shutil
-import sys
 import tarfile
 import tempfile
 
 from tests.clients import harness
 from tests.cluster.largest.working_memory_test import small_node
 from tests.cluster.releases import writes
-from tests.cluster.releases.content import OPTIONS, content
+from tests.cluster.releases.content import OPTIONS, describe, status
 from tests.cluster.space_test import capped_cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
+KINDS = ["copies", "cluster", "postponed", "agent_state"]
 NOT_LOGGED = {"migrate"}  # it logs a DEL
 # Of a list with 1,000 times the ids 2 and 1, whose pages have 1 MiB and differ at their end.
 SORTS = {"get": "SORT ids GET page:* STORE sorted", "by": "SORT ids BY page:* ALPHA STORE sorted"}
@@ -49,18 +55,9 @@ class Recorder(harness.Client):
         return super().call(*arguments)
 
 
-def status(client, name, kind=int):
-    flat = client.call("RAFT", "STATUS")
-    return kind(dict(zip(flat[::2], flat[1::2])).get(name.encode(), 0))
-
-
 def write_commands(client):
     rows = [row for command in client.call("COMMAND") for row in (command, *command[9])]
     return {row[0].decode() for row in rows if "write" in row[2]}
-
-
-def describe(client, level, path):
-    path.write_text(json.dumps({"level": level, "content": content(client, level)}))
 
 
 def checkpoint_during_a_copy(server, client):
@@ -137,21 +134,35 @@ def stored(member):
     return None if pathlib.PurePath(member.name).name in ("reserve", "LOCK") else member
 
 
-def main(commit, *only):
+def make_nodes(out):
+    for name in ("kept", "flushed", "copying"):
+        make(out, name)
+    make_overfull(out)
+
+
+def make_sorts(out):
+    for name in SORTS:
+        make_sort(out, name)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.formatter_class = argparse.RawDescriptionHelpFormatter
+    parser.add_argument("commit")
+    parser.add_argument("kind", nargs="?", choices=["sorts", *KINDS])
+    arguments = parser.parse_args()
+    harness.VERSIONS.clear()  # releases up to 1.1 lack this option
     with tempfile.TemporaryDirectory() as folder:
         out = pathlib.Path(folder)
-        if only:
-            harness.VERSIONS.clear()  # version 1.1 lacks this option
-            for name in SORTS:
-                make_sort(out, name)
+        if arguments.kind in KINDS:
+            importlib.import_module(f"tests.cluster.releases.{arguments.kind}_test").make(out)
         else:
-            for name in ("kept", "flushed", "copying"):
-                make(out, name)
-            make_overfull(out)
-        with tarfile.open(HERE / f"{'-'.join([commit, *only])}.tar.xz", "w:xz") as archive:
+            make_sorts(out) if arguments.kind else make_nodes(out)
+        name = "-".join(filter(None, [arguments.commit, arguments.kind]))
+        with tarfile.open(HERE / f"{name}.tar.xz", "w:xz") as archive:
             for path in sorted(out.iterdir()):
                 archive.add(path, path.name, filter=stored)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:]) if sys.argv[1:] and sys.argv[2:] in ([], ["sorts"]) else sys.exit(__doc__)
+    main()

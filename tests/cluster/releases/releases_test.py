@@ -4,68 +4,32 @@ feature level rises, after it, and on a member that gets it in a snapshot. make_
 the archives."""
 
 import json
-import pathlib
 import subprocess
 import sys
-import tarfile
 import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import Cluster
 from tests.cluster.releases import writes
-from tests.cluster.releases.content import OPTIONS, content
-from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, status_of, wait_level
-
-HERE = pathlib.Path(__file__).resolve().parent
-RELEASES = ["b9e1e32", "86fee3a", "394bd693", "a5265e36"]
-
-
-def unpack(release, name, folder):
-    """Returns the release's feature level, and the content that it reported."""
-    with tarfile.open(HERE / f"{release}.tar.xz") as archive:
-        archive.extractall(folder, [each for each in archive if each.name.startswith(name)])
-    described = json.loads((folder / f"{name}.json").read_text())
-    return described["level"], described["content"]
+from tests.cluster.releases.content import OPTIONS
+from tests.cluster.releases.stored import (
+    RELEASES,
+    StoredCase,
+    raise_level,
+    releases_from,
+    restored,
+    unpack,
+)
+from tests.cluster.upgrade_test import HOLD, LEVEL, refusal, wait_level
 
 
-def raise_level(client):
-    client.call("CONFIG", "SET", "raft.hold_feature_level", "no")
-    wait_level(client, LEVEL)
-
-
-class Releases(unittest.TestCase):
-    def new_server(self, *arguments):
-        server = harness.Server("kvorum", [*OPTIONS, *HOLD, *arguments])
-        self.addCleanup(server.close)
-        return server
-
+class Releases(StoredCase):
     def at_level_9(self, *arguments):
         """The node is not started yet."""
         server = self.new_server(*arguments)
         unpack("394bd693", "flushed", server.folder)
         (server.folder / "flushed").rename(server.folder / "data")
         return server
-
-    def check(self, client, level, expected):
-        found = content(client, level)
-        self.assertEqual(found.keys(), expected.keys())
-        for part, value in expected.items():
-            # unittest would take minutes to show how large values differ.
-            self.assertTrue(found[part] == value, f"{part}: {difference(found[part], value)}")
-
-    def check_upgrade(self, server, level, expected):
-        with server.start().client() as client:
-            self.check(client, level, expected)
-            self.assertEqual(int(status_of(client)["feature_level"]), level)
-            raise_level(client)
-            self.check(client, level, expected)
-            client.call("SELECT", 1)
-            client.call("SET", "key", "in another database")
-            client.call("SELECT", 0)
-            self.assertEqual(client.call("DBSIZE"), expected["database 0"]["size"])
-            client.call("FLUSHALL")
-            self.assertEqual(client.call("EXISTS", *writes.MARKED, "old_s", "new_s"), 0)
-            self.assertEqual(client.call("DBSIZE"), 0)
 
     def test_more_than_sixteen_databases_wait_for_the_level(self):
         server = self.at_level_9("--databases", "32").start()
@@ -88,12 +52,15 @@ class Releases(unittest.TestCase):
                     self.check_upgrade(server, level, expected)
 
     def test_a_node_that_was_killed_during_a_copy_has_what_it_had(self):
-        server = self.new_server()
-        level, expected = unpack("394bd693", "copying", server.folder)
-        data = (server.folder / "copying").rename(server.folder / "data")
-        subprocess.run([harness.binary(), "check", data], check=True)
-        self.assertTrue((data / "store/WiredTiger.backup").exists())
-        self.check_upgrade(server, level, expected)
+        for release in releases_from(9):
+            with self.subTest(release=release):
+                server = self.new_server()
+                level, expected = unpack(release, "copying", server.folder)
+                data = (server.folder / "copying").rename(server.folder / "data")
+                subprocess.run([harness.binary(), "check", data], check=True)
+                if level == 9:  # later releases unlink this file at once
+                    self.assertTrue((data / "store/WiredTiger.backup").exists())
+                self.check_upgrade(server, level, expected)
 
     def test_a_backup_has_what_the_node_had(self):
         for release in RELEASES:
@@ -103,9 +70,7 @@ class Releases(unittest.TestCase):
                 backup, data = server.folder / "backup", server.folder / "data"
                 restore = [harness.binary(), "restore", backup, "--data-dir", data]
                 subprocess.run(restore, check=True, capture_output=True)
-                for number in range(16):  # a restored cluster begins a new history
-                    expected.get(f"database {number}", {})["history"] = []
-                self.check_upgrade(server, level, expected)
+                self.check_upgrade(server, level, restored(expected))
 
     def test_newer_options_and_commands_wait_for_their_level(self):
         server = self.new_server()
@@ -172,20 +137,6 @@ class Releases(unittest.TestCase):
                     after = client.call("MGET", *writes.MARKED)
                     self.assertEqual(after, [value + b"!" for value in before])
             self.assertEqual(cluster.differences(), [])
-
-
-def difference(found, expected):
-    """The first place at which two values differ."""
-    if isinstance(found, dict) and isinstance(expected, dict):
-        for name in {**found, **expected}:
-            if found.get(name) != expected.get(name):
-                return f"{name!r}: {difference(found.get(name), expected.get(name))}"
-    if isinstance(found, list) and isinstance(expected, list):
-        for at, (one, other) in enumerate(zip(found, expected)):
-            if one != other:
-                return f"{at}: {difference(one, other)}"
-        return f"{len(found)} elements instead of {len(expected)}"
-    return f"{found!r:.200} instead of {expected!r:.200}"
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@ for its keys, so that it can run before a checkpoint and again after it."""
 
 import time
 
+from tests.clients import harness
 from tests.cluster.releases.content import SCRIPT
 
 MS = 4_102_444_800_000  # the year 2100
@@ -65,6 +66,10 @@ LEVEL_9 = f"""
     XADD @y 1-1 f 1; XADD @y 2-1 f 2; XADD @y 3-1 f 3; XGROUP CREATE @y g 0;
     XREADGROUP GROUP g one STREAMS @y >; XACKDEL @y g IDS 1 1-1; XDELEX @y DELREF IDS 1 2-1;
     XNACK @y g FAIL IDS 1 3-1; XCFGSET @y IDMP-MAXSIZE 7"""
+LEVEL_11 = """
+    ACL SETUSER @tenant on >secret ~* db=1,2 +get;
+    CONFIG SET watch.history.secret_prefixes @secret/; SET @secret/a 1; SET @secret/a 2;
+    DEL @secret/a; CONFIG SET cache.databases 5:allkeys-lru:30kb"""
 
 
 def run(client, prefix, text):
@@ -119,6 +124,19 @@ def databases(client, prefix):
     client.call("SELECT", 0)
 
 
+def cache(client, prefix):
+    """The leader logs which keys it evicts."""
+    client.call("SELECT", 5)
+    for number in range(100):
+        harness.wait_until(
+            lambda: client.call("SET", f"{prefix}cached{number}", "v" * 500),
+            "room in the cache",
+            ignore=harness.ReplyError,
+        )
+    harness.wait_until(lambda: client.call("DBSIZE") < 100, "an eviction")
+    client.call("SELECT", 0)
+
+
 def everything(client, prefix, level):
     strings(client, prefix)
     if level >= 5:
@@ -127,6 +145,9 @@ def everything(client, prefix, level):
         databases(client, prefix)
     if level >= 9:
         run(client, prefix, LEVEL_9)
+    if level >= 11:
+        run(client, prefix, LEVEL_11)
+        cache(client, prefix)
     time.sleep(1)  # for the entries that remove what has expired
 
 
