@@ -1,6 +1,7 @@
 # The commands in the documentation, against the server of this tree.
 if(TARGET kvorum AND NOT KVORUM_SANITIZE)
   kvorum_process_test(docs SCRIPT docs_test.py SECONDS 40 LOAD 2 LABELS docs long)
+  kvorum_process_test(docs.released SCRIPT released_test.py SECONDS 60 LOAD 2 LABELS docs release)
   kvorum_process_test(docs.silence SCRIPT silence_test.py SECONDS 20 LABELS docs long)
   kvorum_process_test(docs.blocks SCRIPT blocks_test.py SECONDS 1 LABELS docs)
   kvorum_process_test(docs.guarantees SCRIPT guarantees_test.py SECONDS 1 LABELS docs)

@@ -17,29 +17,33 @@ from tests.docs.page import ROOT, Mismatch, Page, matches
 PAGES_AT_ONCE = 3  # they mostly wait
 
 
-def text_of(path):
-    return (ROOT / path).read_text(encoding="utf-8")
+def text_of(path, root=ROOT):
+    return (root / path).read_text(encoding="utf-8")
 
 
-def pages():
+def pages(root=ROOT):
     """Those with something to run."""
-    runs = ("sh", *docs.PROGRAMS)
-    paths = [path.relative_to(ROOT) for path in ROOT.rglob("*.md")]
+
+    def has_example(path):
+        runs = ("sh", *docs.PROGRAMS)
+        return any(kind in runs for _, kind, _ in docs.steps(text_of(path, root)))
+
+    paths = [path.relative_to(root) for path in root.rglob("*.md")]
     own = [path for path in paths if not {"build", "node_modules"} & set(path.parts)]
-    return sorted(str(p) for p in own if any(kind in runs for _, kind, _ in docs.steps(text_of(p))))
+    return sorted(str(path) for path in own if has_example(path))
 
 
-def run(text):
-    page = Page(text)
+def run(text, root=ROOT):
+    page = Page(text, root)
     try:
         page.run()
     finally:
         page.close()
 
 
-def run_apart(path):
+def run_apart(path, script=__file__):
     """In a process of its own, because the end of a page ends all children of the process."""
-    command = [sys.executable, "-B", __file__, path]
+    command = [sys.executable, "-B", script, path]
     return subprocess.run(command, capture_output=True, text=True)
 
 

@@ -143,7 +143,8 @@ class Terminal:
 class Page:
     """One page, and all that its commands need."""
 
-    def __init__(self, text):
+    def __init__(self, text, root=ROOT):
+        self.root = root
         self.steps = list(steps(text))
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="kvorum-docs-"))
         self.first_port = harness.free_port(len(SHOWN_PORTS))
@@ -154,7 +155,7 @@ class Page:
         tree, programs = self.folder / "kvorum", self.folder / "bin"
         for folder in (tree / "build/release", programs, self.folder / "home"):
             folder.mkdir(parents=True)
-        for path in ROOT.iterdir():
+        for path in self.root.iterdir():
             if path.name not in ("build", ".git"):
                 (tree / path.name).symlink_to(path)
         for link in (tree / "build/release/kvorum", programs / "kvorum"):
@@ -209,7 +210,7 @@ class Page:
                     elif name in ("skip", "repeat", "terminal"):
                         notes[name] = value
                     elif name == "tested":
-                        if not (ROOT / value.removeprefix("by ")).is_file():
+                        if not (self.root / value.removeprefix("by ")).is_file():
                             raise Mismatch(f"names no file: {content}")
                         notes["skip"] = value
                     elif name == "needs":

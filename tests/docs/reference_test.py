@@ -42,6 +42,7 @@ OTHER_PROGRAMS = {
     "systemctl": "--now",
     "useradd": "--home-dir --shell --system --user-group",
 }
+REMOVED_FLAGS = {"--unicode"}  # the changelog gives their upgrade steps
 # They look like options, but are settings in Consul's files, or a name in its DNS.
 CONSULS_NAMES = """acl.default_policy acl.enabled acl.tokens.agent acl.tokens.default tls.defaults
     tls.https tls.internal_rpc consul.service.consul"""
@@ -149,7 +150,8 @@ class Options(unittest.TestCase):
     def test_pages_name_only_options_and_flags_that_exist(self):
         for page in PAGES:
             with self.subTest(page.name):
-                self.assertEqual(unknown_options(read(page)) | unknown_flags(read(page)), set())
+                unknown = unknown_options(read(page)) | unknown_flags(read(page))
+                self.assertEqual(unknown, REMOVED_FLAGS if page.name == "changelog.md" else set())
 
     def test_wrong_names_are_found(self):
         text = "`raft.join`, `raft.joins` and `kvorum --port 1 --prot 2 --raft.tick 3`"

@@ -20,11 +20,7 @@ kvorum_process_test(packaging.clone SCRIPT outside_test.py SECONDS 200 LOAD 3
   ARGUMENTS clone LABELS packaging release)
 kvorum_process_test(packaging.debian SCRIPT debian_test.py SECONDS 70 LOAD 2
   LABELS packaging release)
-kvorum_process_test(packaging.upgrade SCRIPT upgrade_test.py SECONDS 300 LOAD 3 TIMEOUT 3600
-  ARGUMENTS 86fee3a LABELS packaging release)
-kvorum_process_test(packaging.later_upgrade SCRIPT upgrade_test.py SECONDS 300 LOAD 3 TIMEOUT 3600
-  ARGUMENTS 394bd693 LABELS packaging release)
-kvorum_process_test(packaging.last_upgrade SCRIPT upgrade_test.py SECONDS 400 LOAD 3 TIMEOUT 3600
+kvorum_process_test(packaging.upgrade SCRIPT upgrade_test.py SECONDS 400 LOAD 3 TIMEOUT 3600
   ARGUMENTS 42ff26d7 LABELS packaging release)
 kvorum_process_test(packaging.manual_upgrade SCRIPT manual_test.py SECONDS 400 LOAD 3 TIMEOUT 3600
   ARGUMENTS Upgrade LABELS packaging release)

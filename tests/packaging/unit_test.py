@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Runs the commands of the systemd units unchanged, in a sandbox that follows their settings.
-`released/` has the units of earlier releases, which users have copied. Never edit those."""
+`released/` has the unit of the last release, which users have copied. Never edit it."""
 
 import contextlib
 import json
@@ -15,8 +15,7 @@ from tests.packaging.service import run, settings, write_everything
 
 PACKAGED_UNIT = harness.ROOT / "tools/packaging/kvorum.service.in"
 AGENT_UNIT = harness.ROOT / "tools/packaging/kvorum-agent.service.in"
-COPIED_UNIT = harness.ROOT / "tools/kvorum.service"
-RELEASED_UNITS = sorted(pathlib.Path(__file__).with_name("released").iterdir())
+RELEASED_UNIT = pathlib.Path(__file__).with_name("released") / "42ff26d7.service.in"
 PACKAGED_OPTIONS = (harness.ROOT / "tools/packaging/debian/kvorum.yaml").read_text()
 COPIED_OPTIONS = (harness.ROOT / "config/kvorum.yaml").read_text()
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -24,7 +23,7 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 class Units(UnitCase):
     def test_the_units_start_without_warnings_and_keep_their_data(self):
-        for unit, options in ((PACKAGED_UNIT, PACKAGED_OPTIONS), (COPIED_UNIT, COPIED_OPTIONS)):
+        for unit, options in ((PACKAGED_UNIT, PACKAGED_OPTIONS), (RELEASED_UNIT, COPIED_OPTIONS)):
             with self.subTest(unit.name):
                 service = self.service(unit, options)
                 self.assertEqual(service.execute("ExecStartPre"), "ok")
@@ -34,9 +33,9 @@ class Units(UnitCase):
                     self.assertEqual(client.call("GET", "hello"), b"world")
 
     def test_the_check_has_the_arguments_of_the_start(self):
-        for unit in (PACKAGED_UNIT, COPIED_UNIT):
-            (check,) = settings(unit, "ExecStartPre")
-            self.assertEqual([check.replace(" --check-config", "")], settings(unit, "ExecStart"))
+        (check,) = settings(PACKAGED_UNIT, "ExecStartPre")
+        start = settings(PACKAGED_UNIT, "ExecStart")
+        self.assertEqual([check.replace(" --check-config", "")], start)
 
     def test_the_check_refuses_the_real_data_folder(self):
         service = self.service(PACKAGED_UNIT, PACKAGED_OPTIONS)
@@ -47,7 +46,7 @@ class Units(UnitCase):
     def test_a_reload_reopens_the_log(self):
         options = "log: {file: /var/log/kvorum/log}\n"
         options += "server: {pid_file: /run/kvorum/pid, unix_socket: /run/kvorum/socket}\n"
-        for unit in (PACKAGED_UNIT, COPIED_UNIT):
+        for unit in (PACKAGED_UNIT, RELEASED_UNIT):
             service = self.service(unit, options)
             with self.subTest(unit.name), service.running():
                 log = service.box.writable["/var/log/kvorum"] / "log"
@@ -102,13 +101,8 @@ class Units(UnitCase):
             harness.wait_until(lambda: OPENER.open(request), "it registers", ignore=OSError).close()
             harness.wait_until(lambda: run(*question) == "192.0.2.1", "the check passes", pause=0.1)
 
-    def test_released_units_start(self):
-        for unit in RELEASED_UNITS:
-            with self.subTest(unit.name), self.service(unit, COPIED_OPTIONS).running():
-                pass
-
     def test_every_unit_overrides_the_data_folder_of_the_file(self):
-        for unit in (PACKAGED_UNIT, *RELEASED_UNITS):
+        for unit in (PACKAGED_UNIT, RELEASED_UNIT):
             with self.subTest(unit.name), self.service(unit, "node: {data_dir: /srv/x}").running():
                 pass
 

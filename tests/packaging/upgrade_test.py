@@ -43,9 +43,6 @@ def test(folder):
     bootstrap(system.root, HOST_SUITE, sorted({*dependencies(old), *dependencies(new)}))
     system.dpkg_install(old)
     system.edit_port()
-    if commit == "394bd693":  # its service does not start without this option
-        with system.configuration.open("a") as file:
-            file.write("node:\n  data_dir: /var/lib/kvorum\n")
     # CONFIG REWRITE may add the data folder to the file, which would hide a unit that omits it.
     configuration = system.configuration.read_text()
     system.run("cp", UNIT, "/usr/bin/kvorum", "/tmp")
