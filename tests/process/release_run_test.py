@@ -78,6 +78,18 @@ class ReleaseRun(unittest.TestCase):
         self.assertIn("passed only when repeated: asan.store", self.output)
         self.assertIn("failed or skipped: docs", self.output)
 
+    def test_a_test_that_passes_only_when_repeated_fails_the_run_until_it_is_mended(self):
+        self.script("docs", "test -e warm")
+        self.ran(fails=True)
+        self.write("build/warm", "")
+        self.assertEqual(self.ran("--resume", fails=True), ["docs"])
+        self.ran("--status", fails=True)
+        self.ran(fails=True)
+        self.assertIn("passed only when repeated: docs", self.output)
+        self.script("docs", "true")
+        self.assertEqual(self.ran("--resume"), ["docs"])
+        self.ran("--status")
+
     def test_the_results_of_an_inner_ctest_do_not_count(self):
         self.script("asan.store", "echo '2/9 Test #2: docs ....   Passed  1 sec'; false")
         self.ran("--part", "asan", fails=True)

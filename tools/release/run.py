@@ -3,6 +3,7 @@
 A recorded pass counts until the product, the test's own program, or the size of the run changes.
 A change to a helper of the tests repeats nothing, because the pass is still about the same product.
 The tests of the manual and the linters read the whole tree, so any change repeats them.
+A test that has both failed and passed on the same code fails the run.
 """
 
 import argparse
@@ -22,7 +23,7 @@ PARTS = {
     "asan": r"asan\.",
     "tsan": r"tsan\.",
     "systems": r"packaging\.\w+_(root|sudo)$",
-    "compatibility": r"cluster\.programs_of_|packaging\.\w*upgrade$",
+    "compatibility": r"docs\.released$|packaging\.\w*upgrade$",
     "packaging": r"packaging\.|kubernetes\.",
     "main": r"",
 }
@@ -91,6 +92,9 @@ class Record:
     def has_passed(self, test: Test) -> bool:
         return self.results(test)[-1:] == [True]
 
+    def is_flaky(self, test: Test) -> bool:
+        return self.has_passed(test) and False in self.results(test)
+
 
 def run(folder: Path, tests: list[Test], record: Record, options: list[str]) -> int:
     by_name = {test.name: test for test in tests}
@@ -109,7 +113,7 @@ def run(folder: Path, tests: list[Test], record: Record, options: list[str]) -> 
 
 
 def report(tests: list[Test], record: Record) -> bool:
-    """Returns whether every test has passed."""
+    """Returns whether every test has passed, each time that it ran."""
     print(f"\nThe release run of this code, from {record.path}:")
     for part in sorted(PARTS):
         own = [test for test in tests if test.part == part]
@@ -119,8 +123,12 @@ def report(tests: list[Test], record: Record) -> bool:
             what = "passed only when repeated" if record.has_passed(test) else "failed or skipped"
             print(f"  {what}: {test.name}")
     complete = all(map(record.has_passed, tests))
-    print("It is complete." if complete else "To continue: tools/test --release --resume")
-    return complete
+    is_flaky = any(map(record.is_flaky, tests))
+    if is_flaky:
+        print("It has failed. Find out why a test passed only when repeated, and mend that.")
+    else:
+        print("It is complete." if complete else "To continue: tools/test --release --resume")
+    return complete and not is_flaky
 
 
 def main() -> int:
@@ -149,7 +157,7 @@ def main() -> int:
         ignored.write_text(f"set(CTEST_CUSTOM_TESTS_IGNORE {' '.join(left_out)})\n")
         status = run(folder, tests, record, options)
     report(tests, record)
-    return status
+    return status or int(any(map(record.is_flaky, tests)))
 
 
 if __name__ == "__main__":
