@@ -14,7 +14,6 @@ fail() {
 }
 
 apt_log=$root/build/apt.log
-apt_log_title="kvorum installs"
 system_root=${KVORUM_SYSTEM_ROOT-} # for the tests of these scripts
 idle_services=()
 
@@ -77,26 +76,6 @@ apt_install() {
   fi
 }
 
-# The scripts of kvorum 1.0.0 and earlier wrote a policy-rc.d for the time of an installation, and
-# left it if they were interrupted. Debian then starts no service. Administrators write the same two
-# lines, so the file only counts as ours if it was written together with their apt.log.
-remove_abandoned_policy() {
-  local policy=$system_root/usr/sbin/policy-rc.d written log_created log_ended
-  [[ -f $policy && ! -L $policy && -f $apt_log ]] || return 0
-  [[ $(cat "$policy" 2>/dev/null && echo .) == $'#!/bin/sh\nexit 101\n.' ]] || return 0
-  if grep -q "^$apt_log_title" "$apt_log"; then return 0; fi
-  written=$(stat -c %Y "$policy")
-  read -r log_created log_ended < <(stat -c '%W %Y' "$apt_log")
-  ((log_created <= written && written <= log_ended + 5)) || return 0
-  # It is from the first installation, or from the last one, which never got as far as dpkg.
-  if ((written - log_created <= 120)) ||
-    { ((log_ended - written <= 120)) && [[ $policy -nt $system_root/var/lib/dpkg/status ]]; }; then
-    say "removing $policy, which an interrupted installation has left"
-    if as_root rm -f "$policy"; then return 0; fi
-  fi
-  say "$policy keeps Debian from starting services. Unless it is yours, remove it as root"
-}
-
 # install_with_apt <package>...: refreshes apt's lists only when they turn out to be absent or too
 # old. An untested system may lack some packages; the build or a test then says if they are needed.
 install_with_apt() {
@@ -108,7 +87,7 @@ install_with_apt() {
   say "installing $*"
   as_root true || fail "sudo failed. Run this as root, then try again: apt-get install $*"
   mkdir -p "${apt_log%/*}"
-  echo "$apt_log_title $*" >"$apt_log"
+  echo "kvorum installs $*" >"$apt_log"
   say "apt's output is in $apt_log"
   if apt_install "$@"; then return 0; fi
   say "refreshing the package lists"
@@ -135,7 +114,6 @@ install_packages() {
     listed_packages "$@" | cut -d ' ' -f 1 | xargs | fold -s -w 90 | sed 's/^/        /'
     return 0
   fi
-  remove_abandoned_policy
   mapfile -t missing < <(missing_packages "$@")
   if [[ ${#missing[@]} -gt 0 ]]; then install_with_apt "${missing[@]}"; fi
 }

@@ -12,9 +12,6 @@ namespace kvorum::cli {
 std::string printable(std::string_view bytes);
 // The same text as a JSON string.
 std::string printable_json(std::string_view bytes);
-// Like printable(), but as Python's "unicode_escape" shows UTF-8: also \t, \r, and code points as
-// \xHH, \uHHHH or \UHHHHHHHH. A byte that is not UTF-8 becomes \\xHH.
-std::string printable_unicode(std::string_view bytes);
 
 // Writes a line to standard output and flushes it.
 Status print_line(const std::string& line);

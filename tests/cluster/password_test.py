@@ -7,7 +7,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
-from tests.cluster.releases.releases_test import unpack
+from tests.cluster.releases.stored import unpack
 from tests.dns import lookups
 
 OPTIONS = [*SMALL, "--raft.secret", "between the members", "--server.request-timeout-ms", "30000"]

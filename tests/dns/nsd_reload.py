@@ -1,5 +1,4 @@
-"""After a transfer, NSD's old server process answers beside the new one for a short time.
-The tests of earlier releases load this file too (cluster/releases/differences.py)."""
+"""After a transfer, NSD's old server process answers beside the new one for a short time."""
 
 import subprocess
 

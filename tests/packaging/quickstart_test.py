@@ -2,7 +2,6 @@
 """What tools/quickstart installs and says on different systems. The package manager, sudo and cmake
 are fakes that record their calls, so nothing on this machine changes."""
 
-import os
 import pathlib
 import shutil
 import subprocess
@@ -10,19 +9,18 @@ import tempfile
 import unittest
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
-REAL = "awk bash cat cut dirname echo env fold grep mkdir mktemp rm sed stat tail xargs"
+REAL = "awk bash cat cut dirname echo env fold grep mkdir mktemp rm sed tail xargs"
 FAKES = {
     "id": "echo 1000",
     "uname": "echo x86_64",
     "nproc": "echo 8",
     "sleep": "",
     "cmake": "",
-    "sudo": 'if [[ $1 == env || $1 == rm ]]; then exec "$@"; fi',
+    "sudo": 'if [[ $1 == env ]]; then exec "$@"; fi',
     "dpkg-query": "[[ $3 =~ ^(libknot-dev|ccache)$ ]] || echo installed",
     "apt-cache": r"printf 'ccache:\n  Candidate: (none)\nlibknot-dev:\n  Candidate: 3.2\n'",
     "apt-get": "echo chatter",
 }
-DENY_ALL = "#!/bin/sh\nexit 101\n"
 # Like apt and a package's script, it runs Debian's programs from the path in apt's option.
 INSTALL_SERVERS = """
 for word; do [[ $word == -oDPkg::Path=* ]] && path=${word#*=}; done
@@ -149,37 +147,6 @@ class Quickstart(unittest.TestCase):
                 self.calls("deb-systemd-helper"),
                 ["update-state redis-server.service", "enable logrotate.timer"],
             )
-
-    def keeps_policy(self, text=DENY_ALL, written=0, log="", log_ended=20, dpkg_ran=-1000):
-        """The times are seconds since the log of an earlier run was created."""
-        self.fake("dpkg-query", "echo installed")
-        status = self.tree / "system/var/lib/dpkg/status"
-        files = (self.log, log, log_ended), (self.policy, text, written), (status, "", dpkg_ran)
-        for file, content, _ in files:
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.unlink(missing_ok=True)
-            file.write_text(content)
-        created = self.log.stat().st_mtime
-        for file, _, seconds in files:
-            os.utime(file, (created + seconds, created + seconds))
-        self.output = self.quickstart()
-        return self.policy.exists()
-
-    def test_it_removes_the_policy_that_a_release_has_left(self):
-        self.assertFalse(self.keeps_policy())
-        self.assertIn(f"removing {self.policy}", self.output)
-        self.assertFalse(self.keeps_policy(written=30, log_ended=9000, dpkg_ran=9000))
-        self.assertFalse(self.keeps_policy(written=8990, log_ended=9000, dpkg_ran=60))
-
-    def test_it_keeps_every_other_policy(self):
-        self.assertTrue(self.keeps_policy(text="#!/bin/sh\n# Ours.\nexit 101\n"))
-        self.assertTrue(self.keeps_policy(written=-10))
-        self.assertTrue(self.keeps_policy(written=60))
-        self.assertTrue(self.keeps_policy(log="kvorum installs ccache\n"))
-        self.assertNotIn("policy-rc.d", self.output)
-        self.assertTrue(self.keeps_policy(written=8990, log_ended=9000, dpkg_ran=9000))
-        self.assertIn("Unless it is yours", self.output)
-        self.assertEqual(self.calls("sudo"), [])
 
     def compilers(self):
         self.quickstart()

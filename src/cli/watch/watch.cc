@@ -21,7 +21,6 @@ constexpr Millis kOncePatience{10000};
 void add_watch_flags(Flags& flags, WatchOptions& options) {
   flags.require("pattern", &options.pattern, "The keys to watch, such as 'conf/*' or '[a,b)'");
   flags.add("--json", &options.json, "Print one JSON object per line");
-  flags.add("--unicode", &options.unicode, "Print changes with the escapes of Python's strings");
   flags.add(
       "--after", &options.after,
       "Print the changes after this id, not only new ones. With 'state', the keys come first");
@@ -76,9 +75,6 @@ Status validate_watch(const WatchOptions& options) {
   }
   if (options.json && (renders || options.env)) {
     return fail("--json cannot be combined with --template or --env");
-  }
-  if (options.unicode && (renders || options.env || options.copy)) {
-    return fail("--unicode cannot be combined with --template, --env or --copy");
   }
   return ok();
 }

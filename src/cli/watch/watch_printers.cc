@@ -14,23 +14,17 @@ namespace kvorum::cli {
 
 namespace {
 
-std::string change_as_json(const client::Event& change, bool unicode) {
-  const auto quoted = [unicode](std::string_view bytes) {
-    std::string text;
-    resp::append_quoted(text, unicode ? printable_unicode(bytes) : printable(bytes));
-    return text;
-  };
-  return fmt::format(R"({{"id": {}, "event": {}, "key": {}{}}})", quoted(change.id),
-                     quoted(change.name), quoted(change.key),
-                     change.value ? R"(, "value": )" + quoted(*change.value) : "");
+std::string change_as_json(const client::Event& change) {
+  return fmt::format(R"({{"id": {}, "event": {}, "key": {}{}}})", printable_json(change.id),
+                     printable_json(change.name), printable_json(change.key),
+                     change.value ? R"(, "value": )" + printable_json(*change.value) : "");
 }
 
-std::string change_as_text(const client::Event& change, bool unicode) {
+std::string change_as_text(const client::Event& change) {
   std::string line = fmt::format("{} {}", change.id, change.name);
   if (change.kind == client::Event::Kind::kChange) line.append(" ").append(change.key);
   if (change.value) line.append(" ").append(*change.value);
-  if (!unicode) return printable(line);
-  return printable_unicode(line.substr(0, line.find_last_not_of(' ') + 1));
+  return printable(line);
 }
 
 class ChangePrinter final : public Watcher {
@@ -49,8 +43,7 @@ class ChangePrinter final : public Watcher {
   Status print(const client::Event& change) {
     in_state_ |= change.kind == client::Event::Kind::kReset;
     if (change.kind == client::Event::Kind::kSync && !std::exchange(in_state_, false)) return ok();
-    return print_line(options_.json ? change_as_json(change, options_.unicode)
-                                    : change_as_text(change, options_.unicode));
+    return print_line(options_.json ? change_as_json(change) : change_as_text(change));
   }
 
   Status remember(const std::string& id) {

@@ -15,7 +15,6 @@ namespace kvorum::cli {
 struct WatchOptions {
   std::string pattern;  // with `copy`, a key
   bool json = false;
-  bool unicode = false;
   std::string after;
   std::string state_file;
   bool copy = false;
