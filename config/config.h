@@ -320,9 +320,6 @@ struct Config {
 
   // Not options: whether the operator has set these, even if to their defaults.
   struct Given {
-    bool max_command_bytes = false;
-    bool max_value_bytes = false;
-    bool max_steps = false;
     bool max_memory_bytes = false;
     bool min_free_bytes = false;
     bool history_max_bytes = false;

@@ -93,7 +93,7 @@ void add_clients(Rows& rows) {
        "wait in a queue, and this timeout also limits that wait."});
   rows.push_back(
       {"server.max_command_bytes", "client-query-buffer-limit", "", kAtRunTime,
-       noted(FIELD(given.max_command_bytes), bytes(FIELD(server.max_command_bytes), kMiB, kGiB)),
+       bytes(FIELD(server.max_command_bytes), kMiB, kGiB),
        "Maximum size of a command with all its arguments. A longer command closes the "
        "connection."});
   rows.push_back({"server.max_bulk_bytes", "proto-max-bulk-len", "", kAtRunTime,
@@ -266,7 +266,7 @@ void add_storage(Rows& rows) {
                   bytes(FIELD(storage.max_key_bytes), 1, kMiB), "Maximum size of a key."});
   rows.push_back(
       {"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,
-       noted(FIELD(given.max_value_bytes), bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2)),
+       bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2),
        "Maximum size of a string, or of one element of a collection."});
   rows.push_back(
       {"storage.max_bulk_rows", "storage.max_bulk_rows", "", kAtRunTime,
@@ -316,7 +316,7 @@ void add_acl(Rows& rows) {
 void add_scripts(Rows& rows) {
   rows.push_back(
       {"scripts.max_steps", "scripts.max_steps", "", kAtRunTime,
-       noted(FIELD(given.max_steps), number(FIELD(scripts.max_steps), 10'000, 100'000'000'000)),
+       number(FIELD(scripts.max_steps), 10'000, 100'000'000'000),
        "Number of steps after which a Lua script is stopped and rolled back. A Lua instruction is "
        "one step, and a command is a few hundred. All other writes wait for a script that writes. "
        "A million steps take about 5 ms."});

@@ -198,6 +198,8 @@ tl::expected<void, ProposeError> Core::Impl::may_propose(size_t bytes) const {
   if (role_ != Role::kLeader) return tl::unexpected(ProposeError::kNotLeader);
   if (lead_.transfer_target != kNoNode) return tl::unexpected(ProposeError::kTransferring);
   if (bytes > kEntryDataBytesMax) return tl::unexpected(ProposeError::kTooLong);
+  if (!configuration().level.allows(options_.level_floor))
+    return tl::unexpected(ProposeError::kBusy);
   const size_t counted = std::min(bytes + sizeof(Entry), options_.uncommitted_bytes_max / 2);
   if (pending_bytes() + counted > options_.uncommitted_bytes_max) {
     return tl::unexpected(ProposeError::kBusy);

@@ -51,6 +51,8 @@ struct CoreOptions {
   // contains them, twice as many if not. What this node itself needs is always kept. Without peers,
   // nothing else is.
   size_t tail_bytes_max = 128 << 20;
+  // Below this feature level, the only proposal that is taken is a configuration that reaches it.
+  FeatureLevel level_floor;
   size_t committed_bytes_max = 1 << 20;  // entries in one Ready::committed; at least one entry
 };
 

@@ -14,6 +14,7 @@ Result<EntryId> Core::Impl::propose_configuration(Configuration target, UnixMill
   if (configurations_.current_index() > log_.committed()) {
     return fail("another membership change is under way");
   }
+  if (!target.level.allows(options_.level_floor)) return fail("the feature level has yet to rise");
   Result<Configuration> step = first_step(configuration(), std::move(target));
   if (!step) return tl::unexpected(step.error());
   return append_configuration(std::move(*step), stamp);

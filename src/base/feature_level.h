@@ -1,8 +1,9 @@
 // Feature levels: what the replicated state of a cluster may depend on. The leader raises the level
 // once every member supports it. Until then the cluster does nothing that an older member could not
 // read or would execute differently, so an upgrade can be rolled back.
-// Code asks for a feature by name. Only the code that negotiates the level compares levels, and
-// only encoders use the number; tests/tidy checks both.
+// Any level is replayed, but clients are served only from the floor on, and only the modules that
+// replay ask for features below it. Code asks for a feature by name. Only the code that negotiates
+// the level compares levels, and only encoders use the number. tests/tidy checks these rules.
 #pragma once
 
 #include <fmt/format.h>
@@ -23,6 +24,10 @@ class FeatureLevel {
 
   // Whether this version can be a member of a cluster at this level.
   constexpr bool is_supported() const;
+  // Whether it has reached the floor. Below it, the leader logs nothing but the rise of the level.
+  constexpr bool is_served() const;
+  // A node that is joining has level 0 until it gets its data.
+  constexpr bool is_known() const { return number_ != 0; }
   // For a level that is data, such as the level in a command's row.
   constexpr bool allows(FeatureLevel needed) const { return number_ >= needed.number_; }
   // The level must not be 0.
@@ -32,28 +37,19 @@ class FeatureLevel {
   constexpr bool has_negotiation() const { return number_ >= 1; }
   // INCRBYFLOAT gives the same result on every processor.
   constexpr bool has_portable_floats() const { return number_ >= 1; }
-  // The log may contain checks that compare the members' states.
-  constexpr bool has_state_checks() const { return number_ >= 1; }
-  // Every voter reports its wall clock to the leader.
-  constexpr bool has_clock_reports() const { return number_ >= 1; }
 
   // Members prove that they know the peer secret instead of sending it (src/peer/README.md).
   constexpr bool has_secret_proofs() const { return number_ >= 2; }
-
-  // A granted read carries the leader's time.
-  constexpr bool has_time_in_reads() const { return number_ >= 3; }
 
   // All data types of Redis, and its format for DUMP.
   constexpr bool has_data_types() const { return number_ >= 4; }
   // Databases other than 0.
   constexpr bool has_databases() const { return number_ >= 4; }
 
-  // Batches contain limits for the work of their writes.
-  constexpr bool has_work_limits() const { return number_ >= 5; }
   constexpr bool has_scripts() const { return number_ >= 5; }
   constexpr bool has_users() const { return number_ >= 5; }
 
-  // Keys from below level 4 stay visible, whatever they begin with (docs/operations/before-1.0.md).
+  // Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
   constexpr bool has_early_keys_kept() const { return number_ >= 6; }
   // SCAN's cursors are exact in a double.
   constexpr bool has_short_cursors() const { return number_ >= 6; }
@@ -63,10 +59,6 @@ class FeatureLevel {
   // Long strings are stored in chunks.
   constexpr bool has_chunked_strings() const { return number_ >= 7; }
   constexpr bool has_compressed_records() const { return number_ >= 7; }
-  // See replica/consensus/read_polls.h.
-  constexpr bool has_read_polls() const { return number_ >= 7; }
-  // A read between writes may ride with their batch.
-  constexpr bool has_riding_reads() const { return number_ >= 7; }
 
   // Commands, options and results of Redis 8 and Valkey 9.
   constexpr bool has_redis8() const { return number_ >= 8; }
@@ -79,10 +71,6 @@ class FeatureLevel {
   // No write needs rows of a later level.
   constexpr bool has_all_rows() const { return number_ >= 9; }
 
-  // Messages and waiting clients have one order.
-  constexpr bool has_one_order() const { return number_ >= 10; }
-  // Writes may follow a pop that could block (command/batch.h).
-  constexpr bool has_chains() const { return number_ >= 10; }
   // The configuration names the clusters that were given up.
   constexpr bool has_lineage() const { return number_ >= 10; }
   // Results that follow from Redis' encodings: the order of small collections, the blocks of
@@ -96,10 +84,6 @@ class FeatureLevel {
   constexpr bool has_database_rules() const { return number_ >= 10; }
   // More than 16 databases. A batch says how many there are.
   constexpr bool has_many_databases() const { return number_ >= 10; }
-  // An item of a batch may name its author, for the audit log.
-  constexpr bool has_authors() const { return number_ >= 10; }
-  // Registrations get time to renew after an outage.
-  constexpr bool has_grace() const { return number_ >= 10; }
   // The history records what a change has replaced.
   constexpr bool has_previous_values() const { return number_ >= 10; }
 
@@ -111,18 +95,12 @@ class FeatureLevel {
   constexpr bool has_shared_password() const { return number_ >= 11; }
   // The log says how much the data may grow.
   constexpr bool has_space_budget() const { return number_ >= 11; }
-  // Of two takeovers from one ancestor, only one without client writes stops.
-  constexpr bool has_rival_takeovers() const { return number_ >= 11; }
   // The history leaves out the values of keys with certain prefixes.
   constexpr bool has_secret_prefixes() const { return number_ >= 11; }
   // A transaction logs the PUBLISH commands that precede a script's messages.
   constexpr bool has_logged_messages() const { return number_ >= 11; }
-  // Client loops send each other peer::LoopMessage, instead of requests and published messages.
-  constexpr bool has_loop_channel() const { return number_ >= 11; }
   // A database may be a cache, whose keys the leader evicts.
   constexpr bool has_caches() const { return number_ >= 11; }
-  // Each member is the Consul agent of its machine, and the nodes of callers have host names.
-  constexpr bool has_agents() const { return number_ >= 11; }
 
   // A key of a cache counts for no more than it takes in Redis, and must fit the limit.
   constexpr bool has_redis_sizes() const { return number_ >= 12; }
@@ -152,11 +130,16 @@ class FeatureLevel {
   uint32_t number_ = 0;
 };
 
-// The highest level that this version supports.
+// The lowest level at which this version serves clients, and the highest level that it supports.
+inline constexpr FeatureLevel kFeatureLevelFloor{11};
 inline constexpr FeatureLevel kFeatureLevelMax{12};
 
 constexpr bool FeatureLevel::is_supported() const {
   return *this <= kFeatureLevelMax;
+}
+
+constexpr bool FeatureLevel::is_served() const {
+  return *this >= kFeatureLevelFloor;
 }
 
 constexpr FeatureLevel first_level_with(bool (FeatureLevel::*has_feature)() const) {
@@ -166,8 +149,6 @@ constexpr FeatureLevel first_level_with(bool (FeatureLevel::*has_feature)() cons
 }
 
 // For rows, error messages and tests, which need the level itself.
-inline constexpr FeatureLevel kStateChecks = first_level_with(&FeatureLevel::has_state_checks);
-inline constexpr FeatureLevel kReadsCarryTime = first_level_with(&FeatureLevel::has_time_in_reads);
 inline constexpr FeatureLevel kDataTypes = first_level_with(&FeatureLevel::has_data_types);
 inline constexpr FeatureLevel kScripts = first_level_with(&FeatureLevel::has_scripts);
 inline constexpr FeatureLevel kUsers = first_level_with(&FeatureLevel::has_users);
@@ -177,7 +158,6 @@ inline constexpr FeatureLevel kRedis8 = first_level_with(&FeatureLevel::has_redi
 inline constexpr FeatureLevel kOneServer = first_level_with(&FeatureLevel::has_one_server);
 inline constexpr FeatureLevel kSites = first_level_with(&FeatureLevel::has_sites);
 inline constexpr FeatureLevel kKeyRanges = first_level_with(&FeatureLevel::has_key_ranges);
-inline constexpr FeatureLevel kOneOrder = first_level_with(&FeatureLevel::has_one_order);
 inline constexpr FeatureLevel kManyDatabases = first_level_with(&FeatureLevel::has_many_databases);
 inline constexpr FeatureLevel kLoggedMessages =
     first_level_with(&FeatureLevel::has_logged_messages);

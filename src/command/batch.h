@@ -94,9 +94,8 @@ class BatchBuilder {
   explicit BatchBuilder(uint64_t value_bytes_max = kValueBytesMaxDefault)
       : value_bytes_max_(value_bytes_max) {}
 
-  // Only once the feature level allows it.
   void set_work_limits(const WorkLimits& limits) { work_limits_ = limits; }
-  // Leaves out the field that says that keys are qualified, which older members cannot read.
+  // Leaves out the field that says that keys are qualified, as releases without databases did.
   void omit_key_form() { tells_key_form_ = false; }
   // For the next item. Empty: everything is allowed.
   void restrict_scripts(std::string_view permissions);

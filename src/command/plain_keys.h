@@ -1,6 +1,6 @@
 // Plain keys: keys as their clients sent them. Versions without databases log and execute no
-// others, so below feature level 4 the log contains plain keys. These functions translate at the
-// edges of the log, and everything else sees qualified keys (database.h) at any level.
+// others, so below feature level 4 the log contains plain keys. These functions translate them
+// for a replay, and everything else sees qualified keys (database.h) at any level.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,6 @@
 #include "command/table.h"
 
 namespace kvorum::command {
-
-// Returns a batch of commands and transactions in the form that all members at `level` understand.
-// It has no identity yet, and its keys are qualified.
-std::string batch_for_level(const CommandTable& table, std::string data, FeatureLevel level);
 
 // Whether the keys of a batch are plain if it is executed at this level. It may have been built at
 // a lower one.

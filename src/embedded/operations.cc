@@ -7,7 +7,8 @@
 #include "client/error.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/read_rules.h"
-#include "server/client/select.h"
+#include "command/parse.h"
+#include "server/command_limits.h"
 #include "server/topology/topology.h"
 #include "state/database.h"
 
@@ -70,10 +71,8 @@ tl::expected<LinkOptions, Outcome> Operations::admit(const kvorum_access& access
   if (access.consistency < 0 || access.consistency >= std::ssize(levels))
     return refuse("ERR there is no such consistency level");
   const LinkOptions options{access.database, levels[access.consistency]};
-  if (access.database != 0) {
-    std::string error = server::select_refusal(*first_config_, node_.state, access.database);
-    if (!error.empty()) return refuse(std::move(error));
-  }
+  if (!server::is_database(*first_config_, access.database))
+    return refuse(std::string(command::errors::kNoDatabase));
   if (access.max_stale_ms != 0 && options.consistency == Consistency::kEventual) {
     std::string error = server::staleness(access.max_stale_ms, node_.state, node_.clock);
     if (!error.empty()) return refuse(std::move(error));

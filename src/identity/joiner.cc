@@ -38,11 +38,10 @@ void Joiner::add(const std::string& address, const Context::Next& done) {
                              "folder and --join {}",
                              address, context_.options.self.peer_address)));
     }
-    const FeatureLevel level = context_.facts().level;
-    replica::AddMember change{{other.node, address, other.client_address}, std::nullopt};
+    replica::AddMember change{{other.node, address, other.client_address},
+                              parse_levels(answers[3]).supported};
     change.member.replica = answers[1] == "replica";
-    if (level.has_sites()) change.member.site = answers[2].value_or("");
-    if (level.has_negotiation()) change.supported_level = parse_levels(answers[3]).supported;
+    change.member.site = answers[2].value_or("");
     context_.change(std::move(change), done);
   };
   context_.ask_all(
@@ -86,19 +85,7 @@ void Joiner::search() {
   const raft::Member& self = context_.options.self;
   context_.ask_member(*next,
                       {"meet", context_.cluster(), fmt::format("{}", self.id), self.peer_address},
-                      [this, address = *next](const Answer& answer) {
-                        if (answer || is_missing(answer)) return met(address, answer);
-                        meet_older_version(address);
-                      });
-}
-
-void Joiner::meet_older_version(const std::string& address) {
-  context_.ask_member(address, {"identify"}, [this, address](const Answer& who) {
-    if (!who) return met(address, who);
-    context_.ask_member(address, {"members"}, [this, address, who](const Answer& links) {
-      met(address, *who + "\n" + links.value_or(""));
-    });
-  });
+                      [this, address = *next](const Answer& answer) { met(address, answer); });
 }
 
 void Joiner::met(const std::string& address, const Answer& answer) {
@@ -127,21 +114,13 @@ void Joiner::other_cluster_at(const std::string& address, const std::string& clu
 
 // One answer for each search is enough, because every member passes the request on to the leader.
 void Joiner::ask_to_be_added(const std::string& address, FeatureLevel level) {
-  replica::AddMember request{context_.options.self, std::nullopt};
-  if (!level.has_sites() && request.member.replica) {
-    return pass_over(address,
-                     fmt::format("a replica needs feature level {}, and that node is at {}: "
-                                 "upgrade all members",
-                                 kSites, level));
+  if (level.is_known() && !level.is_served()) {
+    return pass_over(address, fmt::format("that cluster is at feature level {}: upgrade all of its "
+                                          "members before you add one",
+                                          level));
   }
-  if (!level.has_sites()) request.member.site.clear();
-  // Members that do not know levels would mistake a request with a level for another one.
-  if (level.has_negotiation()) request.supported_level = kFeatureLevelMax;
-  context_.ask(address, encode(request), [this, address, level](const Answer& added) {
-    // The node that was asked is joining too, and does not know the cluster's level yet.
-    if (!added && !level.has_negotiation() && added.error().needed.has_negotiation()) {
-      return ask_to_be_added(address, added.error().needed);
-    }
+  const replica::AddMember request{context_.options.self, kFeatureLevelMax};
+  context_.ask(address, encode(request), [this, address](const Answer& added) {
     told_to_be_member_ = added.has_value();
     if (!added) not_added_at(address, added.error());
     joins_ = !added && !added.error().is_refusal();
@@ -179,15 +158,14 @@ void Joiner::end_look() {
 
 void Joiner::correct_configuration(const raft::Member& entry) {
   const raft::Member& self = context_.options.self;
-  const FeatureLevel level = context_.facts().level;
   const Lineage& lineage = context_.lineage();
   if (!self.peer_address.empty() &&
       (entry.peer_address != self.peer_address || entry.client_address != self.client_address)) {
     if (questions_open_ == 0) check_own_address();
-  } else if (entry.site != self.site && level.has_sites()) {
+  } else if (entry.site != self.site) {
     announce(replica::NameSite{self.id, self.site},
              fmt::format("this node is at the site '{}'", self.site));
-  } else if (level.has_lineage() && context_.configuration().lineage.empty() &&
+  } else if (context_.configuration().lineage.empty() &&
              !lineage.ancestors.empty() && context_.is_established()) {
     // The cluster was made at a lower feature level.
     announce(replica::NameLineage{lineage.text()},
@@ -217,15 +195,6 @@ void Joiner::check_own_address() {
 void Joiner::announce_addresses() {
   const raft::Member& self = context_.options.self;
   announce(replica::MoveMember{self}, "this node is at " + self.peer_address);
-  if (context_.facts().leader != raft::kNoNode) return;
-  // A leader of an older version does not search, so it still dials the old address. Any member
-  // forwards the request.
-  for (const raft::Member& link : context_.book.links()) {
-    if (link.id == self.id || !context_.book.is_linked(link.id)) continue;
-    ++questions_open_;
-    context_.ask_member(link.peer_address, encode(replica::AddMember{self, std::nullopt}),
-                        [this](const Answer&) { --questions_open_; });
-  }
 }
 
 void Joiner::announce(replica::AdminRequest request, const std::string& news) {

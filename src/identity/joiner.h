@@ -26,7 +26,6 @@ class Joiner {
   void check_not_a_copy(const std::string& address);
   void begin_search();
   void search();
-  void meet_older_version(const std::string& address);
   void met(const std::string& address, const Answer& answer);
   void other_cluster_at(const std::string& address, const std::string& cluster);
   void ask_to_be_added(const std::string& address, FeatureLevel level);

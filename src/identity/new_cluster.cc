@@ -44,12 +44,6 @@ std::vector<raft::NodeId> newest_removed(const raft::Configuration& after) {
   return {after.removed.end() - count, after.removed.end()};
 }
 
-// Only if all members keep the mark may the cluster claim that it has accepted no write.
-std::string first_lineage(const Lineage& lineage, FeatureLevel level) {
-  if (!level.has_rival_takeovers()) return level.has_lineage() ? lineage.text() : "";
-  return replica::WriteMark{replica::WriteMark::State::kNone}.put_on(lineage.text());
-}
-
 }  // namespace
 
 LogEnd end_of_log(const raft::SnapshotMeta& checkpoint, std::span<const raft::EntryPtr> entries,
@@ -102,7 +96,10 @@ Status begin_new_cluster(Survivor& survivor, Identity identity, const LogEnd& en
     lineage.takeover->begins_at = entry->id.index;
     if (Status saved = survivor.save(identity); !saved) return saved;
   }
-  if (!identity.detached) configuration.lineage = first_lineage(lineage, configuration.level);
+  if (!identity.detached) {
+    configuration.lineage =
+        replica::WriteMark{replica::WriteMark::State::kNone}.put_on(lineage.text());
+  }
   if (Status begun = survivor.begin_history(configuration); !begun) return begun;
   identity.unfinished = false;
   return survivor.save(identity);

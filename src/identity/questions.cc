@@ -25,7 +25,6 @@ QuestionError::Kind kind_of_failure(const peer::AskError& error) {
   if (text == kStillEmpty) return Kind::kEmpty;
   if (text.starts_with("CLUSTERDOWN")) return Kind::kNoLeader;
   if (text.starts_with(kUnknownQuestion)) return Kind::kUnknownQuestion;
-  if (text.starts_with(replica::kTooOldToJoin)) return Kind::kLevelNeeded;
   if (!text.starts_with("ERR")) return Kind::kUnavailable;
   return says_removed(text) ? Kind::kRemoved : Kind::kRefused;
 }
@@ -34,11 +33,7 @@ QuestionError::Kind kind_of_failure(const peer::AskError& error) {
 
 QuestionError classify_failure(peer::AskError error) {
   const QuestionError::Kind kind = kind_of_failure(error);
-  uint32_t needed = 0;
-  if (kind == QuestionError::Kind::kLevelNeeded) {
-    std::istringstream(error.message.substr(replica::kTooOldToJoin.size())) >> needed;
-  }
-  return {kind, std::move(error.message), FeatureLevel(needed)};
+  return {kind, std::move(error.message)};
 }
 
 Answer answer_of(bool ok, std::string text) {

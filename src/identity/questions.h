@@ -43,13 +43,11 @@ struct QuestionError {
     // The node has refused the question itself.
     kUnknownQuestion,
     kEmpty,
-    kLevelNeeded,  // "add" named no feature level, or one that is too low
     kRemoved,      // "add" named a node that was removed
     kRefused,
   };
   Kind kind = Kind::kUnavailable;
   std::string message;
-  FeatureLevel needed = {};  // for kLevelNeeded
 
   bool is_refusal() const { return kind >= Kind::kUnknownQuestion; }
 };

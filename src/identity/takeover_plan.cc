@@ -198,9 +198,6 @@ Result<TakeoverPlan> plan_takeover(std::span<const Standing> standings, const st
   }
   if (best == nullptr) return fail("ERR no member that answers has data: restore a backup");
   const raft::Configuration& configuration = best->configuration;
-  if (!configuration.level.has_sites()) {
-    return fail("ERR a takeover needs feature level {}: use kvorum force-new-cluster", kSites);
-  }
   TakeoverPlan plan{best->cluster, best->node, site, {}, best->last};
   for (const Standing& standing : standings) {
     if (!raft::is_member(configuration, standing.node)) continue;
@@ -246,9 +243,9 @@ std::vector<raft::NodeId> awaited_members(std::span<const Standing> standings,
 raft::Configuration after_takeover(const raft::Configuration& before, const TakeoverPlan& plan) {
   raft::Configuration after;
   after.voters = {plan.leader};
-  after.level = before.level;
+  after.level = before.level.is_served() ? before.level : kFeatureLevelFloor;
   after.removed = before.removed;
-  if (before.level.has_lineage()) after.given_up = given_up_after(before, plan);
+  after.given_up = given_up_after(before, plan);
   for (const raft::Member& member : before.members) {
     if (raft::contains(plan.kept, member.id)) {
       after.members.push_back(member);

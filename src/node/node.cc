@@ -357,7 +357,7 @@ void Node::make_loops() {
   for (uint32_t number = 0; number < io_threads_of(config_); ++number) {
     loops_.add(*services_);
   }
-  peers_->on_loop_message([this](raft::NodeId from, peer::Message message) {
+  peers_->on_loop_message([this](raft::NodeId from, peer::LoopMessage message) {
     loops_.from_peer(from, std::move(message));
   });
   // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of

@@ -122,6 +122,7 @@ class Node {
   storage::StoreStats measure_disk();
   void look_after_disk();
   void become_ready();
+  bool awaits_level() const;
   bool caught_up() const;
   void begin_to_load();
   void tell_progress();

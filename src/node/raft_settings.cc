@@ -5,7 +5,6 @@
 
 #include "client/instance.h"
 #include "config/log_memory.h"
-#include "config/write_limits.h"
 #include "node/folder/data_folder.h"
 #include "state/cache/registry_keys.h"
 
@@ -17,8 +16,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.freshness_interval = std::chrono::milliseconds(config.raft.heartbeat_interval_ms);
   options.request_timeout = std::chrono::milliseconds(config.server.request_timeout_ms);
   options.expire_batch_max = config.expiry.max_batch;
-  // These entries write no values, so the limit that every version takes will do.
-  options.value_bytes_max = write_limits_of(config, FeatureLevel()).value_bytes;
+  options.value_bytes_max = config.storage.max_value_bytes;
   options.history_bytes_max = config.watch.history.max_bytes;
   options.history_age_max_ms = config.watch.history.max_age_s * 1000;
   options.replaces_redis = config.redis.replaced;
@@ -53,6 +51,7 @@ raft::CoreOptions core_options(const Config& config, raft::NodeId id) {
   };
   raft::CoreOptions options;
   options.id = id;
+  options.level_floor = kFeatureLevelFloor;
   options.random_seed = random_u64();  // different at every start
   options.tick_ms = static_cast<uint32_t>(config.raft.tick_ms);
   options.election_timeout_ticks = ticks(config.raft.election_timeout_ms);

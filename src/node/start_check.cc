@@ -215,6 +215,13 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   } else {
     note(folder);
   }
+  if (const auto data = DataFolder::inspect(config.node.data_dir);
+      data && data->lacks_level(kFeatureLevelFloor)) {
+    problems.warnings.push_back(fmt::format(
+        "the data in {} are from a release before 1.1.0, so there is no rolling upgrade and no "
+        "rollback: stop all members before you start this version, or upgrade to 1.1.0 first",
+        config.node.data_dir));
+  }
   note(examine_redis_files(config));
   note(Certificates().configure(config));
   command::CommandTable table;

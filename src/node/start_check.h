@@ -14,7 +14,7 @@ namespace kvorum::server {
 // One sentence for each reason why the node would not start.
 struct StartProblems {
   std::vector<std::string> errors;
-  std::vector<std::string> warnings;  // about a data folder that the start may not use
+  std::vector<std::string> warnings;  // about the data folder
 };
 
 // Also a part of every start.

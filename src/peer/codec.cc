@@ -30,7 +30,7 @@ namespace kvorum::peer {
 //
 //   "forward" data
 //   "refused" incarnation sequence
-//   "publish" shard:flag channel message
+//   "publish" shard:flag channel message     only received, and then ignored
 //   "loops" note-kind:number bulk:flag body
 //   "request" id word*
 //   "answer" id ok:flag text
@@ -197,10 +197,6 @@ struct MessageWriter {
   }
   void operator()(const BatchRefused& refused) const {
     put_command(sink, kRefused, refused.incarnation, refused.sequence);
-  }
-  void operator()(const PublishedMessage& published) const {
-    put_command(sink, kPublish, published.shard, std::string_view(published.channel),
-                std::string_view(published.message));
   }
   void operator()(LoopMessage& message) const {
     put_start(sink.text(), 4, kLoops);
@@ -417,12 +413,12 @@ Message read_refused(WordReader& in) {
   return refused;
 }
 
+// A member of 1.1 sends this while it has yet to learn the feature level, so the link must stay.
 Message read_publish(WordReader& in) {
-  PublishedMessage published;
-  published.shard = in.flag();
-  published.channel = in.text();
-  published.message = in.text();
-  return published;
+  in.flag();
+  in.text();
+  in.text();
+  return Request{0, {std::string(kPublish)}};
 }
 
 Message read_loops(WordReader& in) {
@@ -482,9 +478,6 @@ struct WireBytes {
   }
   size_t operator()(const ForwardedBatch& batch) const { return kFixed + batch.data.size(); }
   size_t operator()(const BatchRefused&) const { return kFixed; }
-  size_t operator()(const PublishedMessage& published) const {
-    return kFixed + published.channel.size() + published.message.size();
-  }
   size_t operator()(const LoopMessage& message) const { return kFixed + message.body.size(); }
   size_t operator()(const Request& request) const {
     size_t bytes = kFixed;

@@ -23,9 +23,8 @@ class Link {
   void set_address(const std::string& address);
   // Dials immediately, because the peer has just shown that it is alive.
   void hurry();
-  // Both drop the message if its connection is down or has too much unsent data.
+  // Drops the message if its connection is down or has too much unsent data.
   void send(Message message);
-  void send_broadcast(const net::SharedBytes& frame) { bulk_.send_broadcast(frame); }
 
  private:
   // Called when one of the two connections has come up or gone down.

@@ -31,13 +31,6 @@ struct LoopMessage {
   std::string body;
 };
 
-// Below feature level 11: PUBLISH and SPUBLISH, forwarded to the subscribers on every node.
-struct PublishedMessage {
-  std::string channel;
-  std::string message;
-  bool shard = false;
-};
-
 // A question to another node and its answer, for RAFT commands that only the leader can execute.
 struct Request {
   uint64_t id = 0;  // chosen by the asker
@@ -49,7 +42,6 @@ struct Answer {
   std::string text;  // the answer, or a complete error text
 };
 
-using Message = std::variant<raft::Envelope, ForwardedBatch, BatchRefused, PublishedMessage,
-                             Request, Answer, LoopMessage>;
+using Message = std::variant<raft::Envelope, ForwardedBatch, BatchRefused, Request, Answer, LoopMessage>;
 
 }  // namespace kvorum::peer

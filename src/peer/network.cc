@@ -48,9 +48,6 @@ class Network::Impl final : public Stage,
     raft::NodeId to;
     Message message;
   };
-  struct SendAll {
-    Message message;
-  };
   struct AnswerQuestion {
     uint64_t incoming = 0;
     bool ok = false;
@@ -59,7 +56,7 @@ class Network::Impl final : public Stage,
   struct SetAccess {
     Access access;
   };
-  using Order = std::variant<SetMembers, Send, SendAll, AnswerQuestion, SetAccess>;
+  using Order = std::variant<SetMembers, Send, AnswerQuestion, SetAccess>;
 
   Impl(Identity identity, NetworkOptions options, Handler& handler)
       : orders_(kUnsentOrders * options.unsent_bytes_max, loop_.waker()),
@@ -96,7 +93,6 @@ class Network::Impl final : public Stage,
  private:
   void carry_out(SetMembers& order);
   void carry_out(Send& order);
-  void carry_out(SendAll& order);
   void carry_out(AnswerQuestion& order);
   void carry_out(SetAccess& order);
   void accept(net::Fd socket);
@@ -203,12 +199,6 @@ bool Network::Impl::send_at_once(Send& order, size_t bytes) {
     carry_out(order);
     return true;
   });
-}
-
-void Network::Impl::carry_out(SendAll& order) {
-  if (links_.empty()) return;
-  const auto frame = std::make_shared<const std::string>(encode(std::move(order.message)));
-  for (auto& [id, link] : links_) link.send_broadcast(frame);
 }
 
 void Network::Impl::carry_out(AnswerQuestion& order) {
@@ -319,11 +309,6 @@ void Network::post_send(raft::NodeId to, Message message) {
 void Network::post_send_later(raft::NodeId to, Message message) {
   const size_t bytes = wire_bytes(message);
   impl_->try_post(Impl::Send{to, std::move(message)}, bytes);
-}
-
-void Network::post_send_all(Message message) {
-  const size_t bytes = wire_bytes(message);
-  impl_->try_post(Impl::SendAll{std::move(message)}, bytes);
 }
 
 }  // namespace kvorum::peer

@@ -130,9 +130,6 @@ class Network final {
   void post_send(raft::NodeId to, Message message);
   // The same, but the calling thread never does the sending.
   void post_send_later(raft::NodeId to, Message message);
-  // Any thread. Sends to all members, in posting order. Dropped at a quarter of the limit for
-  // post_send.
-  void post_send_all(Message message);
 
  private:
   class Impl;

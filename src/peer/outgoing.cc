@@ -17,10 +17,6 @@ namespace kvorum::peer {
 
 namespace {
 
-// Broadcasts may use only this fraction of the limit for unsent bytes. Subscribers may miss a
-// message, but a flood of them must not displace entries.
-constexpr size_t kBroadcastShare = 4;
-
 class ConnectionSink final : public FrameSink {
  public:
   explicit ConnectionSink(net::Connection& connection) : connection_(connection) {}
@@ -87,12 +83,6 @@ void Outgoing::send(Message message) {
   if (!has_room(std::min(wire_bytes(message), bytes_max / 2), bytes_max)) return;
   ConnectionSink sink(*connection_);
   encode(std::move(message), sink);
-}
-
-void Outgoing::send_broadcast(const net::SharedBytes& frame) {
-  if (has_room(frame->size(), context_.options.unsent_bytes_max / kBroadcastShare)) {
-    connection_->send_shared(frame);
-  }
 }
 
 // Dialling

@@ -37,8 +37,6 @@ class Outgoing final : public net::ConnectionHandler {
   bool up() const { return up_; }
   // Drops the message if the connection is down or has too much unsent data.
   void send(Message message);
-  // The same, with a quarter of the limit.
-  void send_broadcast(const net::SharedBytes& frame);
 
   size_t on_input(net::Connection& connection, std::string_view input) override;
   void on_closed(net::Connection& connection, net::CloseReason reason) override;

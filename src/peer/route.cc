@@ -26,8 +26,7 @@ bool keeps_order(const Message& message) {
     return std::holds_alternative<raft::AppendRequest>(envelope->message);
   }
   if (const auto* of_loops = std::get_if<LoopMessage>(&message)) return of_loops->bulk;
-  return std::holds_alternative<ForwardedBatch>(message) ||
-         std::holds_alternative<PublishedMessage>(message);
+  return std::holds_alternative<ForwardedBatch>(message);
 }
 
 std::optional<raft::Envelope> urgent_part(const Message& message) {

@@ -67,10 +67,6 @@ void Applier::attach(RaftStage& raft, LogWriter& log_writer, Snapshotter& snapsh
   snapshotter_ = &snapshotter;
 }
 
-std::string Applier::loggable(std::string data) const {
-  return command::batch_for_level(table_, std::move(data), state_.feature_level.load());
-}
-
 void Applier::post_install(Snapshot snapshot, Completion done) {
   post(Install{std::move(snapshot), std::move(done)});
 }

@@ -60,8 +60,6 @@ class Applier final : public Stage {
   bool can_execute(std::string_view commands) const {
     return command::is_executable(table_, commands);
   }
-  // Any thread. The batch of a client loop as it is logged at the current feature level.
-  std::string loggable(std::string data) const;
   void post_apply(std::vector<CommittedEntry> entries);
   // Replaces the state machine's state with the snapshot, then tells the raft stage.
   void post_install(Snapshot snapshot, Completion done);

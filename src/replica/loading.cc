@@ -34,6 +34,7 @@ Loading::Progress Loading::progress(uint64_t applied, Monotonic now) const {
 }
 
 std::string Loading::refusal(uint64_t applied, Monotonic now) const {
+  if (active() && awaits_level_.load()) return fmt::format("LOADING {}", kAwaitsLevel);
   return fmt::format("LOADING kvorum is {} ({} %); it serves clients after that",
                      prepares() ? "loading the dataset" : "replaying its log",
                      progress(applied, now).percent);

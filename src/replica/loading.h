@@ -1,16 +1,22 @@
 // Loading: how much of its log a starting node has replayed, and how far its preparation is after
-// that (node/preparation.h). Until both have finished, clients get the answer -LOADING, as from a
-// Redis that is reading its data. The control loop begins and ends it; any thread may read it.
+// that (node/preparation.h). Until both have finished, and while the feature level is below the
+// floor, clients get -LOADING, as from a Redis that is reading its data.
+// The control loop begins and ends it; any thread may read it.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/clock.h"
 
 namespace kvorum::replica {
+
+inline constexpr std::string_view kAwaitsLevel =
+    "the data are from a release before 1.1.0, and are served once a majority of the voters runs "
+    "1.1.0 or later: upgrade and start the other members";
 
 class Loading {
  public:
@@ -22,6 +28,8 @@ class Loading {
   // The replay takes so long that clients are told. It is of the entries after `from`, up to `to`.
   void begin(uint64_t from, uint64_t to, Monotonic now, UnixMillis wall);
   void end() { active_.store(false); }
+  // The replay is done, and only the feature level is missing. False if that was known.
+  bool await_level() { return !awaits_level_.exchange(true); }
   bool active() const { return active_.load(std::memory_order_relaxed); }
   void begin_preparation(Monotonic now, UnixMillis wall);
   void set_prepared(uint64_t percent) { prepared_percent_.store(percent); }
@@ -43,6 +51,7 @@ class Loading {
  private:
   std::atomic<uint64_t> replayed_revision_{0};
   std::atomic<bool> active_{false};
+  std::atomic<bool> awaits_level_{false};
   std::atomic<bool> abandoned_{false};
   std::atomic<bool> prepares_{false};
   std::atomic<uint64_t> prepared_percent_{0};

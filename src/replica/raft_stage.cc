@@ -74,7 +74,6 @@ void RaftStage::attach(LogWriter& log_writer, Applier& applier) {
 
 void RaftStage::post(Message message) {
   if (auto* batch = std::get_if<Propose>(&message)) {
-    batch->data = applier_->loggable(std::move(batch->data));
     if (batch->data.size() >= kLargeEntryBytes) {
       batch->spare.reserve(batch->data.size() + command::kIdentityBytes);
       batch->spare.append(batch->data);

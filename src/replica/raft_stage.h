@@ -190,7 +190,6 @@ class RaftStage final : public Stage {
   void from_peer(raft::NodeId from, peer::ForwardedBatch& batch);
   void from_peer(raft::NodeId from, peer::BatchRefused& refused);
   // These go from the network to the client loops.
-  static void from_peer(raft::NodeId /*from*/, peer::PublishedMessage& /*message*/) {}
   static void from_peer(raft::NodeId /*from*/, peer::LoopMessage& /*message*/) {}
   void from_peer(raft::NodeId from, peer::Request& request);
   void from_peer(raft::NodeId from, peer::Answer& answer);

@@ -14,20 +14,23 @@
 
 namespace kvorum::server {
 
+inline bool is_database(const Config& config, int64_t number) {
+  return number >= 0 && number < int64_t{config.server.databases};
+}
+
 inline command::ArgumentLimits argument_limits(const Config& config, FeatureLevel level) {
-  return {config.storage.max_key_bytes, write_limits_of(config, level).value_bytes, level};
+  return {config.storage.max_key_bytes, config.storage.max_value_bytes, level};
 }
 
 inline command::WorkLimits work_limits_of(const Config& config, FeatureLevel level) {
-  const WriteLimits limits = write_limits_of(config, level);
   const uint64_t returned_bytes =
       std::max<uint64_t>(pending_bytes_max_of(config), 64 << 20) / 2 * 3;
   return {
-      .bulk_rows_max = limits.bulk_rows,
-      .script_steps_max = limits.script_steps,
-      .script_bytes_max = limits.script_bytes,
+      .bulk_rows_max = config.storage.max_bulk_rows,
+      .script_steps_max = config.scripts.max_steps,
+      .script_bytes_max = script_bytes_max_of(config),
       .key_bytes_max = config.storage.max_key_bytes,
-      .databases = level.has_many_databases() ? config.server.databases : command::kLowDatabases,
+      .databases = config.server.databases,
       .returned_bytes_max = level.has_bounded_pops() ? returned_bytes : 0};
 }
 

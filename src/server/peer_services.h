@@ -42,8 +42,6 @@ class PeerServices {
   virtual void send(raft::NodeId to, peer::Message message) = 0;
   // In the same order, but always on the network's thread.
   virtual void send_later(raft::NodeId to, peer::Message message) = 0;
-  // Sends to all other members.
-  virtual void broadcast(peer::Message message) = 0;
   // RAFT ADD: asks the node at this peer address for its identity, then has it added as a learner.
   virtual void post_add(std::string address, replica::AdminDone done) = 0;
   virtual void post_takeover(identity::TakeoverRequest request, TakeoverDone done) = 0;

@@ -9,11 +9,10 @@
 namespace kvorum::server {
 
 // A start is reported again when a higher feature level gives it another form.
-enum class ReportForm : uint8_t { kNone, kUsersOnly, kSeparateCommands, kOneCommand };
+enum class ReportForm : uint8_t { kNone, kSeparateCommands, kOneCommand };
 
 constexpr ReportForm report_form_of(FeatureLevel level) {
-  if (level.has_settings()) return ReportForm::kOneCommand;
-  return level.has_caches() ? ReportForm::kSeparateCommands : ReportForm::kUsersOnly;
+  return level.has_settings() ? ReportForm::kOneCommand : ReportForm::kSeparateCommands;
 }
 
 struct SettingsProgress {

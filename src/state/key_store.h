@@ -106,7 +106,7 @@ class KeyStore {
   void save();
 
   // Prepares the keys for the level kEarlyKeysKept, which the state is about to reach
-  // (docs/operations/before-1.0.md). It may leave a repair to due work.
+  // (docs/internals/databases.md). It may leave a repair to due work.
   void upgrade();
   // The same for the level kManyDatabases.
   void allow_high_databases();

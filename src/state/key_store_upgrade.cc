@@ -1,4 +1,4 @@
-// The part of KeyStore that takes over earlier versions' keys (docs/operations/before-1.0.md).
+// The part of KeyStore that takes over earlier versions' keys (docs/internals/databases.md).
 
 #include <utility>
 #include <vector>

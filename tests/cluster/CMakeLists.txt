@@ -72,7 +72,6 @@ if(NOT KVORUM_SANITIZE MATCHES thread)
     SECONDS 10 LABELS cluster)
   kvorum_process_test(cluster.eviction_upgrade SCRIPT releases/eviction_test.py SECONDS 8
     LABELS cluster)
-  kvorum_process_test(cluster.agents_upgrade SCRIPT releases/agents_test.py LABELS cluster)
   kvorum_process_test(cluster.new_history SCRIPT new_history_test.py SECONDS 10 LABELS cluster long)
 endif()
 if(KVORUM_SANITIZE MATCHES thread)  # these use all threads that share the address book

@@ -11,7 +11,6 @@ import unittest
 from tests.clients import harness
 from tests.cluster.disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
 from tests.cluster.nodes import STEADY, Cluster, Node
-from tests.cluster.upgrade_test import HOLD, unpack_release
 
 NO_HISTORY = ["--watch.history.max-bytes", "0"]
 UNLOCK = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end"
@@ -42,7 +41,7 @@ TO_REMOVE = [
 
 
 @contextlib.contextmanager
-def small_cluster(size, *flags, release=None):
+def small_cluster(size, *flags):
     """With `release`, the first node begins with a folder of that commit."""
     with contextlib.ExitStack() as stack:
         disks = [stack.enter_context(SmallDisk()) for _ in range(size)]
@@ -52,8 +51,6 @@ def small_cluster(size, *flags, release=None):
                 os.posix_fallocate(ballast.fileno(), 0, BALLAST_BYTES)
             join = cluster.nodes[0] if cluster.nodes else None
             cluster.nodes.append(Node(name, disk, join, [*ARGUMENTS, *flags], False, False, False))
-            if release and join is None:
-                unpack_release(release, "flushed", cluster.nodes[0].folder)
             cluster.nodes[-1].start()
         cluster.wait_voters(size)
         yield cluster
@@ -146,25 +143,6 @@ class Deleting(unittest.TestCase):
             self.assertEqual(node.restart().call("DBSIZE"), keys)
             self.assertEqual(node.call("FLUSHALL"), "OK")
             wait_writable(node)
-
-    def test_a_write_that_is_larger_than_the_disks_can_be_removed(self):
-        """Only a cluster without a space budget executes such a write."""
-        for size in (1, 3):
-            with small_cluster(size, *NO_HISTORY, *HOLD, release="a5265e36") as cluster:
-                node = cluster.nodes[0]
-                node.call("FLUSHALL")
-                node.call("HSET", "hash", *(word for i in range(200) for word in (i, VALUE)))
-                node.call("EVAL", "for i = 1, 50 do redis.call('COPY', 'hash', i) end", 0)
-                self.assertRaisesRegex(harness.ReplyError, "no checkpoint", node.call, "SAVE")
-                for each in cluster.nodes:
-                    each.kill()
-                cluster.restart_dead()
-                cluster.wait_caught_up()
-                self.assertEqual(node.call("DEL", *range(2, 51)), 49)
-                for each in cluster.nodes:
-                    wait_writable(each)
-                    self.assertEqual(each.call("SAVE"), "OK")
-                    self.assertEqual(each.call("HLEN", 1), 200)
 
     def test_a_follower_without_room_falls_behind_instead_of_filling_its_memory(self):
         options = [*ARGUMENTS, *NO_HISTORY, *STEADY]

@@ -7,6 +7,7 @@ import unittest
 
 from tests.clients import harness
 from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster
+from tests.cluster.releases.cluster_test import MEMBERS, SECRET
 from tests.cluster.releases.stored import unpack
 from tests.dns import lookups
 
@@ -208,19 +209,22 @@ class Passwords(unittest.TestCase):
             self.expect(password or "a", [copy])
 
     def test_the_passwords_of_all_members_stay_valid_when_the_level_rises(self):
-        self.cluster = self.enterContext(Cluster(0, OPTIONS, proxied=False))
-        first = self.cluster.add_node(arguments=[*options("a"), "--raft.hold-feature-level", "yes"])
-        unpack("394bd693", "flushed", first.folder)
-        (first.folder / "flushed").rename(first.folder / "data")
-        first.start()
-        others = [self.cluster.join(arguments=options(password)) for password in ("b", "")]
-        harness.wait_until(lambda: replies(others[1], ("SET", "k", 1)) == ["OK"], "it is open")
-        harness.wait_until(lambda: "without a password" in others[1].log(), "it warns")
-        self.assertRegex(replies(others[0], ("AUTH", "a"))[0], "^WRONGPASS")
-        replies(first, ("AUTH", "a"), ("CONFIG", "SET", "raft.hold_feature_level", "no"))
+        self.cluster = self.enterContext(Cluster(0, [*OPTIONS, *SECRET], proxied=False))
+        unpack("394bd693-cluster", "cluster", self.cluster.folder)
+        nodes = [self.cluster.add_node(arguments=options(password)) for password in ("a", "b", "")]
+        for name, node in zip(MEMBERS, nodes):
+            (self.cluster.folder / "cluster" / name).rename(node.folder / "data")
+            node.extra += ["--join", ",".join(each.address for each in nodes)]
+        first = nodes[0].launch()
+        harness.wait_until(lambda: "upgrade and start" in first.log(), "it waits for the others")
+        self.assertRegex(replies(first, ("CONFIG", "GET", "port"))[0], "^NOAUTH")
+        for node in nodes[1:]:
+            node.launch()
+        for node in nodes:
+            harness.wait_until(lambda: "NOAUTH" in replies(node, ("GET", "k"))[0], "it is closed")
         harness.wait_until(lambda: replies(first, ("AUTH", "a"), OBSERVER)[1] == "OK", "it writes")
-        harness.wait_until(lambda: "NOAUTH" in replies(others[1], ("GET", "k"))[0], "it rises")
-        for node in self.cluster.nodes:
+        for node in nodes:
+            harness.wait_until(lambda: replies(node, ("AUTH", "b")) == ["OK"], "both are known")
             self.call(node, "SET", "key", "value")  # behind the rise of the level
             self.settle(node)
         self.expect("ab")

@@ -171,32 +171,12 @@ TEST(Validate, AllowsEachSizeToBeLoweredAlone) {
   EXPECT_THAT(validate(config), ElementsAre());
 }
 
-std::vector<uint64_t> limits_at(const Config& config, FeatureLevel level) {
-  const WriteLimits limits = write_limits_of(config, level);
-  return {limits.command_bytes, limits.value_bytes, limits.bulk_rows, limits.script_steps,
-          limits.script_bytes};
-}
-
-TEST(WriteLimits, AreThoseOfOlderVersionsUntilAllMembersAreUpgraded) {
-  EXPECT_THAT(limits_at({}, kAnySize.previous()),
-              ElementsAre(64U << 20, 8U << 20, 24'000U, 20'000'000U, 64U << 20));
-  EXPECT_THAT(limits_at({}, kAnySize),
-              ElementsAre(520U << 20, 512U << 20, 0U, 1'000'000'000U, 1U << 30));
-}
-
-TEST(WriteLimits, ThatWereSetApplyAsFarAsOlderVersionsAllow) {
+TEST(WriteLimits, OfAScriptFollowTheCacheUnlessTheyWereSet) {
   Config config;
-  for (const auto& [name, text] : {std::pair{"client-query-buffer-limit", "1gb"},
-                                   {"storage.max_value_bytes", "512mb"},
-                                   {"storage.max_bulk_rows", "1000000"},
-                                   {"scripts.max_steps", "1000000000"},
-                                   {"scripts.max_memory_bytes", "1mb"}}) {
-    ASSERT_FALSE(find_config_name(name)->value.parse(config, text)) << name;
-  }
-  EXPECT_THAT(limits_at(config, kAnySize.previous()),
-              ElementsAre(239U << 20, 512U << 20, 1U << 18, 1'000'000'000U, 1U << 20));
-  EXPECT_THAT(limits_at(config, kAnySize),
-              ElementsAre(1U << 30, 512U << 20, 1'000'000U, 1'000'000'000U, 1U << 20));
+  config.storage.cache_bytes = 512 << 20;
+  EXPECT_EQ(script_bytes_max_of(config), 128U << 20);
+  ASSERT_FALSE(find_config_name("scripts.max_memory_bytes")->value.parse(config, "1gb"));
+  EXPECT_EQ(script_bytes_max_of(config), 1U << 30);
 }
 
 TEST(Defaults, OfTheLogAreSharesOfTheCache) {

@@ -60,9 +60,16 @@ TEST_F(IdentityCore, NamesItsSiteThroughANodeThatDoesNotKnowTheLevel) {
   core->look();
   answer_with(introduction);
   EXPECT_THAT(answer_with("0 10"), ElementsAre("level"));
-  answer_with(answer_of(false, replica::too_old_to_join(self.id, {}, kSites)));
   EXPECT_THAT(answer_with("OK"),
               ElementsAre("add", "7", "self:1", "self:2", testing::_, "west", "learner"));
+}
+
+TEST_F(IdentityCore, DoesNotJoinAClusterBelowTheFloor) {
+  start(first, false);
+  core->look();
+  answer_with(introduction);
+  EXPECT_THAT(answer_with("10 10"), ElementsAre("level"));
+  EXPECT_TRUE(take<Ask>().empty());
 }
 
 TEST_F(IdentityCore, DoesNotGuessALevelThatItWasNotTold) {
@@ -73,17 +80,13 @@ TEST_F(IdentityCore, DoesNotGuessALevelThatItWasNotTold) {
   EXPECT_TRUE(take<Ask>().empty());
 }
 
-TEST_F(IdentityCore, ReplicatesTheLineageOfItsFolderOnceTheLevelAllows) {
-  for (const FeatureLevel level : {kSites, kFeatureLevelMax}) {
-    facts.level = level;
-    start(second, true);
-    core->look();
-    answer_with(silence);
-    const std::vector<Change> changes = take<Change>();
-    ASSERT_EQ(changes.size(), level.has_lineage() ? 1U : 0U);
-    if (changes.empty()) continue;
-    EXPECT_THAT(encode(changes[0].request), ElementsAre("lineage", second.text()));
-  }
+TEST_F(IdentityCore, ReplicatesTheLineageOfItsFolder) {
+  start(second, true);
+  core->look();
+  answer_with(silence);
+  const std::vector<Change> changes = take<Change>();
+  ASSERT_EQ(changes.size(), 1U);
+  EXPECT_THAT(encode(changes[0].request), ElementsAre("lineage", second.text()));
 }
 
 TEST_F(IdentityCore, StopsOnlyForAnEstablishedClusterThatItTrusts) {
@@ -206,7 +209,7 @@ TEST_F(IdentityCore, TakesOverFromAFounderThatCannotSendItsData) {
          0,       raft::Index(9), {},
          true,    false,          false,
          {}};
-  own.configuration.level = kSites;
+  own.configuration.level = kFeatureLevelFloor;
   own.configuration.voters = {raft::NodeId(2)};
   own.configuration.learners = {other.id, self.id};
   own.configuration.members = {other, {raft::NodeId(2), "", ""}, self};
@@ -266,7 +269,7 @@ class DeadlockedVoters : public IdentityCore {
     own.last = {raft::Term(1), raft::Index(9)};
     own.applied = own.last.index;
     own.candidacy = Candidacy::kNo;
-    own.configuration.level = kSites;
+    own.configuration.level = kFeatureLevelFloor;
     own.configuration.voters = {raft::NodeId(1)};
     own.configuration.learners = {self.id};
     own.configuration.members = {{raft::NodeId(1), "other:1", "other:2", "west"}, self};

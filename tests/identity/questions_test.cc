@@ -22,7 +22,7 @@ TEST(Questions, RecognizeTheRefusalsOfThisVersion) {
   using Kind = QuestionError::Kind;
   expect_failure(replica::removed_before(raft::NodeId(UINT64_MAX)), Kind::kRemoved, true);
   expect_failure(replica::too_old_to_join(raft::NodeId(7), FeatureLevel(0), FeatureLevel(2)),
-                 Kind::kLevelNeeded, true);
+                 Kind::kRefused, true);
   expect_failure("ERR node 7 has another address", Kind::kRefused, true);
 }
 
@@ -31,7 +31,7 @@ TEST(Questions, RecognizeTheRefusalsOfReleasedVersions) {
   using Kind = QuestionError::Kind;
   expect_failure("ERR unknown question; is the asker of a newer version?", Kind::kUnknownQuestion,
                  true);
-  expect_failure("ERR the cluster is at feature level 1, and", Kind::kLevelNeeded, true);
+  expect_failure("ERR the cluster is at feature level 1, and", Kind::kRefused, true);
   expect_failure(
       "ERR node 7 was removed from the cluster: it can join again as another node, with an "
       "empty folder and --join",

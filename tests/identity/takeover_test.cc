@@ -18,7 +18,7 @@ Standing standing_of(uint64_t node, uint64_t term, uint64_t index) {
   standing.applied = raft::Index(index);
   standing.candidacy = node <= 3 ? Candidacy::kYes : Candidacy::kNo;
   raft::Configuration& configuration = standing.configuration;
-  configuration.level = kSites;
+  configuration.level = kFeatureLevelFloor;
   for (raft::NodeId id(1); id.value() <= 7; ++id) {
     const bool west = id.value() > 3;
     (west ? configuration.learners : configuration.voters).push_back(id);

@@ -139,11 +139,6 @@ TEST(Codec, CarriesTheGreatestIndexesAndTerms) {
 TEST(Codec, CarriesWhatIsNotRafts) {
   for (const std::string& data : {std::string(), std::string("\0\r\n", 3), pattern(100'000)}) {
     EXPECT_EQ(std::get<ForwardedBatch>(travel(ForwardedBatch{data})).data, data);
-    const Message publish = travel(PublishedMessage{data, "m" + data, true});
-    EXPECT_EQ(std::get<PublishedMessage>(publish).channel, data);
-    EXPECT_EQ(std::get<PublishedMessage>(publish).message, "m" + data);
-    EXPECT_TRUE(std::get<PublishedMessage>(publish).shard);
-
     const Message of_loops = travel(LoopMessage{3, true, data});
     EXPECT_EQ(std::get<LoopMessage>(of_loops).kind, 3);
     EXPECT_TRUE(std::get<LoopMessage>(of_loops).bulk);
@@ -260,10 +255,16 @@ TEST(Codec, SurvivesEveryCutAndManyMutations) {
   }
 }
 
+TEST(Codec, TakesTheMessageOfAMemberThatDoesNotKnowTheLevelForANoteThatNobodyHears) {
+  const auto message = decode(std::vector<std::string_view>{"publish", "0", "channel", "text"});
+  ASSERT_TRUE(message.has_value());
+  EXPECT_EQ(std::get<Request>(*message).id, 0U);
+}
+
 TEST(Codec, EstimatesWhatAMessageTakes) {
   const std::string data = pattern(1'000'000);
   for (const Message& message : std::vector<Message>{
-           ForwardedBatch{data}, PublishedMessage{data, data, false}, Request{1, {data, data}},
+           ForwardedBatch{data}, Request{1, {data, data}},
            Answer{1, true, data},
            envelope(1, 2, raft::AppendRequest{{}, {}, {make_entry(1, 1, data)}, 0}),
            envelope(1, 2, raft::TimeoutNow{}), BatchRefused{}}) {

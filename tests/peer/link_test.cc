@@ -29,9 +29,7 @@ raft::AppendRequest append_of(const Message& message) {
 // The number inside an ordered message of any type.
 uint64_t place_of(const Message& message) {
   if (const auto* batch = std::get_if<ForwardedBatch>(&message)) return std::stoull(batch->data);
-  if (const auto* published = std::get_if<PublishedMessage>(&message)) {
-    return std::stoull(published->channel);
-  }
+  if (const auto* note = std::get_if<LoopMessage>(&message)) return std::stoull(note->body);
   return append_of(message).round;
 }
 
@@ -87,9 +85,7 @@ TEST(Link, OrderedMessagesKeepTheirOrderWhateverTheirSize) {
         a.send(2, ForwardedBatch{std::to_string(n) + " " + data});
         break;
       default:
-        a.network->post_send_all(PublishedMessage{std::to_string(n), data, false});
-        // A flood of broadcasts would be thinned out; these are few enough to arrive.
-        ASSERT_TRUE(b.wait([&](const Seen& seen) { return seen.messages.size() == n; }));
+        a.send(2, LoopMessage{3, true, std::to_string(n) + " " + data});
     }
   }
   ASSERT_TRUE(b.wait([&](const Seen& seen) { return seen.messages.size() == kMessages; }));

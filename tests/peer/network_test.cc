@@ -64,10 +64,8 @@ TEST(Network, CarriesEnvelopesBetweenThreeNodes) {
   for (TestNode* node : {&b, &c}) {
     EXPECT_EQ(std::get<raft::Envelope>(node->message(1)).to, node->identity.node);
   }
-  a.network->post_send_all(PublishedMessage{"channel", "text", false});
-  for (TestNode* node : {&b, &c}) {
-    EXPECT_EQ(std::get<PublishedMessage>(node->message(2)).message, "text");
-  }
+  for (const uint64_t id : {2U, 3U}) a.send(id, LoopMessage{3, true, "text"});
+  for (TestNode* node : {&b, &c}) EXPECT_EQ(std::get<LoopMessage>(node->message(2)).body, "text");
   ASSERT_TRUE(c.wait_linked(2) && b.wait_linked(3));
   c.send(2, envelope(3, 2, raft::TimeoutNow{}));
   EXPECT_EQ(std::get<raft::Envelope>(b.message(3)).from, raft::NodeId(3));
@@ -210,23 +208,6 @@ TEST(Network, DropsWhatWouldWaitBehindTooMuch) {
   // Now the limit allows new messages again.
   const std::string next = encode(ForwardedBatch{"next"});
   a.send(2, ForwardedBatch{"next"});
-  EXPECT_TRUE(peer.take(next.size()) == next);
-}
-
-TEST(Network, BroadcastsLeaveRoomForOtherMessages) {
-  TestNode a(1);
-  BareMember member(a);
-  BareSocket& peer = member.link.bulk;
-  ASSERT_TRUE(a.wait_linked(2));
-  a.network->post_send_all(PublishedMessage{"c", "taken", false});
-  EXPECT_EQ(peer.words().back(), "taken");
-  // More than a quarter of the limit is waiting, but less than all of it.
-  const std::string frame = encode(ForwardedBatch{pattern(size_t{40} << 20)});
-  a.send(2, ForwardedBatch{pattern(size_t{40} << 20)});
-  a.network->post_send_all(PublishedMessage{"c", "dropped", false});
-  const std::string next = encode(ForwardedBatch{"next"});
-  a.send(2, ForwardedBatch{"next"});
-  EXPECT_TRUE(peer.take(frame.size()) == frame);
   EXPECT_TRUE(peer.take(next.size()) == next);
 }
 

@@ -321,7 +321,7 @@ class EarlyExecution : public ApplierTest {
  protected:
   EarlyExecution() {
     applier_.allow_early_execution();
-    state_.feature_level.store(kOneOrder);
+    state_.feature_level.store(FeatureLevel(10));
     state_.space.publish(std::nullopt);
   }
 

@@ -132,23 +132,8 @@ TEST_F(ClusterTimeTest, WithTooFewClocksKnownItAdvancesAllTheSame) {
   EXPECT_FALSE(members_[1].time->known());
 }
 
-TEST_F(ClusterTimeTest, AMemberThatNeverTellsItsClockCountsAsAgreeing) {
-  start(1);
-  elect(1);
-  for (int i = 0; i < 500; ++i) {
-    cluster_.tick(1);
-    cluster_.deliver_all();
-    pass(10);
-  }
-  expect_near(now(1), true_time(), 25);
-}
-
 // The other members' notes were lost, which says nothing about their clocks.
 TEST_F(ClusterTimeTest, ALeaderWithAWrongClockWaitsForTheOthers) {
-  for (uint64_t id : cluster_.ids()) {
-    cluster_.node(id).disk.checkpoint.configuration.level = FeatureLevel(1);
-    cluster_.restart(id);
-  }
   start(1, kDay);
   elect(1);
   pass(2000);

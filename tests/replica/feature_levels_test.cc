@@ -40,27 +40,37 @@ struct FeatureLevelsTest : testing::Test {
 
 TEST_F(FeatureLevelsTest, AMemberThatSaysNothingSupportsNothing) {
   ask();
-  EXPECT_EQ(levels.common(configuration), FeatureLevel(0));
+  EXPECT_EQ(levels.target(configuration), FeatureLevel(0));
   EXPECT_EQ(levels.held_back_by(configuration), kOther);
 }
 
 TEST_F(FeatureLevelsTest, IsTheLeastOfWhatMembersSay) {
   levels.hear(kOther, {"level", ask(), all}, configuration);
-  EXPECT_EQ(levels.common(configuration), kFeatureLevelMax);
+  EXPECT_EQ(levels.target(configuration), kFeatureLevelMax);
   EXPECT_EQ(levels.held_back_by(configuration), raft::kNoNode);
   EXPECT_EQ(ask(), "");
+}
+
+TEST_F(FeatureLevelsTest, AMajorityIsEnoughForTheFloorAndForNoMore) {
+  const raft::NodeId dead(3);
+  configuration.voters.push_back(dead);
+  configuration.members.insert(configuration.members.begin(), {dead, "", ""});
+  levels.hear(kOther, {"level", ask(), "10"}, configuration);
+  EXPECT_EQ(levels.target(configuration), FeatureLevel(0));
+  levels.hear(kOther, {"level", ask(), all}, configuration);
+  EXPECT_EQ(levels.target(configuration), kFeatureLevelFloor);
 }
 
 TEST_F(FeatureLevelsTest, AnAnswerFromBeforeAMemberWasLinkedAnewDoesNotCount) {
   const std::string question = ask();
   levels.linked(kOther);
   levels.hear(kOther, {"level", question, all}, configuration);
-  EXPECT_EQ(levels.common(configuration), FeatureLevel(0));
+  EXPECT_EQ(levels.target(configuration), FeatureLevel(0));
   const std::string next = ask();
   levels.hear(kOther, {"level", question, all}, configuration);
-  EXPECT_EQ(levels.common(configuration), FeatureLevel(0));
+  EXPECT_EQ(levels.target(configuration), FeatureLevel(0));
   levels.hear(kOther, {"level", next, all}, configuration);
-  EXPECT_EQ(levels.common(configuration), kFeatureLevelMax);
+  EXPECT_EQ(levels.target(configuration), kFeatureLevelMax);
 }
 
 TEST_F(FeatureLevelsTest, AnswersWhatItSupportsUnlessItIsHeld) {
@@ -69,7 +79,7 @@ TEST_F(FeatureLevelsTest, AnswersWhatItSupportsUnlessItIsHeld) {
   levels.hear(kOther, {"level?", "8", "0"}, configuration);
   ASSERT_EQ(notes.size(), 2u);
   EXPECT_THAT(notes[0].second, ElementsAre("level", "7", all));
-  EXPECT_THAT(notes[1].second, ElementsAre("level", "8", "0"));
+  EXPECT_THAT(notes[1].second, ElementsAre("level", "8", fmt::to_string(kFeatureLevelFloor)));
 }
 
 TEST_F(FeatureLevelsTest, ALevelThatThisVersionDoesNotKnowIsNotAnsweredAndEndsNothing) {
@@ -83,18 +93,18 @@ TEST(FeatureLevel, ACommandAboveTheLevelNamesTheMemberToUpgrade) {
   command::CommandSpec spec;
   spec.name = "future";
   EXPECT_THAT(too_early(spec, {}, state), IsEmpty());
-  spec.level = FeatureLevel(1);
+  spec.level = kFeatureLevelMax;
   state.level_held_back_by = 17;
   state.applied_index = 1;
   EXPECT_THAT(too_early(spec, {}, state), HasSubstr("upgrade node 17"));
-  state.feature_level = FeatureLevel(1);
+  state.feature_level = kFeatureLevelMax;
   EXPECT_THAT(too_early(spec, {}, state), IsEmpty());
 }
 
 TEST(FeatureLevel, ANodeThatHasJustJoinedLetsClientsRetry) {
   NodeState state;
   command::CommandSpec spec;
-  spec.level = FeatureLevel(1);
+  spec.level = kFeatureLevelMax;
   EXPECT_THAT(too_early(spec, {}, state), HasSubstr("TRYAGAIN"));
 }
 

@@ -13,29 +13,23 @@
 #include <utility>
 #include <vector>
 
-#include "server/client/channel/bundle.h"
-#include "server/client/channel/old_forms.h"
 #include "server/peer_services.h"
 
 namespace kvorum::server {
 namespace {
 
-using ::testing::ElementsAre;
-
 // One of two members. What it sends stays in `sent` until the test delivers it.
 class ChannelEnd final : public PeerServices {
  public:
-  ChannelEnd(uint64_t id, const Clock& clock, FeatureLevel first_level)
-      : level(first_level),
-        channel({*this, clock, level, raft::NodeId(id), 1000 * id},
+  ChannelEnd(uint64_t id, const Clock& clock)
+      : channel({*this, clock, raft::NodeId(id), 1000 * id},
                 [this](raft::NodeId, Note note) { heard.push_back(std::move(note)); }),
         id_(id) {}
 
   void deliver_to(ChannelEnd& other) {
     peer::Message message = std::move(sent.front());
     sent.pop_front();
-    ASSERT_TRUE(LoopChannel::carries(message));
-    other.channel.receive(id_, LoopChannel::open(std::move(message)).value_or(Note{}));
+    other.channel.receive(id_, std::get<peer::LoopMessage>(std::move(message)));
   }
 
   std::shared_ptr<const std::vector<raft::Member>> members() const override {
@@ -52,13 +46,11 @@ class ChannelEnd final : public PeerServices {
     sent.push_back(std::move(message));
   }
   void send_later(raft::NodeId to, peer::Message message) override { send(to, std::move(message)); }
-  void broadcast(peer::Message message) override { sent.push_back(std::move(message)); }
   void post_add(std::string /*address*/, replica::AdminDone /*done*/) override {}
   void post_takeover(identity::TakeoverRequest /*request*/, TakeoverDone /*done*/) override {}
   identity::Lineage lineage() const override { return {}; }
   std::vector<std::string> rivals() const override { return {}; }
 
-  std::atomic<FeatureLevel> level;
   std::deque<peer::Message> sent;
   std::vector<Note> heard;
   LoopChannel channel;
@@ -69,8 +61,8 @@ class ChannelEnd final : public PeerServices {
 
 TEST(LoopChannel, DeliversNotesOnceAndInOrderAlthoughPacketsAreLost) {
   ManualClock clock;
-  ChannelEnd one(1, clock, kFeatureLevelMax);
-  ChannelEnd two(2, clock, kFeatureLevelMax);
+  ChannelEnd one(1, clock);
+  ChannelEnd two(2, clock);
   std::mt19937 random(1);
   constexpr size_t kNotes = 300;
   for (size_t step = 0; step < kNotes + 100; ++step) {
@@ -89,8 +81,8 @@ TEST(LoopChannel, DeliversNotesOnceAndInOrderAlthoughPacketsAreLost) {
 
 TEST(LoopChannel, SendsALargeNoteOnceAlthoughTheBulkConnectionIsSlow) {
   ManualClock clock;
-  ChannelEnd one(1, clock, kFeatureLevelMax);
-  ChannelEnd two(2, clock, kFeatureLevelMax);
+  ChannelEnd one(1, clock);
+  ChannelEnd two(2, clock);
   const auto is_bulk = [](const peer::Message& message) {
     return std::get<peer::LoopMessage>(message).bulk;
   };
@@ -120,48 +112,29 @@ TEST(LoopChannel, SendsALargeNoteOnceAlthoughTheBulkConnectionIsSlow) {
   EXPECT_FALSE(is_bulk(one.sent.back())) << "it need not wait behind entries any more";
 }
 
-TEST(LoopChannel, CarriesEveryKindOfNoteAtEveryLevel) {
-  std::string bundle;
-  append_message(bundle, {"news", "text", true});
-  const std::string survey = pack_words({"0", "17", ""});
-  const std::vector<Note> notes = {{NoteKind::kWaiters, "w"},   {NoteKind::kRedirects, "r"},
-                                   {NoteKind::kMessages, "m"},  {NoteKind::kQuestion, survey},
-                                   {NoteKind::kAnswer, survey}, {NoteKind::kBundle, bundle},
-                                   {NoteKind::kFlushed, survey}};
-  for (const FeatureLevel level : {FeatureLevel(), kOneServer, kOneOrder, kFeatureLevelMax}) {
-    const ManualClock clock;
-    ChannelEnd one(1, clock, level);
-    ChannelEnd two(2, clock, level);
-    for (const Note& note : notes) {
-      one.channel.broadcast(note);
-      ASSERT_EQ(one.sent.size(), 1U);
-      EXPECT_EQ(is_old_form(one.sent.front()), !level.has_loop_channel());
-      one.deliver_to(two);
-      ASSERT_EQ(two.heard.size(), 1U);
-      EXPECT_EQ(two.heard[0].kind, note.kind);
-      EXPECT_EQ(two.heard[0].body, note.body);
-      two.heard.clear();
-    }
+TEST(LoopChannel, CarriesEveryKindOfNote) {
+  const ManualClock clock;
+  ChannelEnd one(1, clock);
+  ChannelEnd two(2, clock);
+  for (const NoteKind kind : {NoteKind::kWaiters, NoteKind::kRedirects, NoteKind::kMessages,
+                              NoteKind::kQuestion, NoteKind::kAnswer, NoteKind::kReads}) {
+    one.channel.broadcast({kind, "body"});
+    ASSERT_EQ(one.sent.size(), 1U);
+    one.deliver_to(two);
+    ASSERT_EQ(two.heard.size(), 1U);
+    EXPECT_EQ(two.heard[0].kind, kind);
+    EXPECT_EQ(two.heard[0].body, "body");
+    two.heard.clear();
   }
 }
 
-TEST(LoopChannel, WritesTheFormsThatEarlierVersionsRead) {
-  const auto old = [](NoteKind kind, std::string body) {
-    return to_old_form({kind, std::move(body)}, raft::NodeId(5), kOneOrder).at(0);
-  };
-  const std::string survey = pack_words({"1", "17", "words"});
-  EXPECT_THAT(std::get<peer::Request>(old(NoteKind::kWaiters, "x")).words,
-              ElementsAre("loops", "w", "x"));
-  EXPECT_THAT(std::get<peer::Request>(old(NoteKind::kAnswer, survey)).words,
-              ElementsAre("surveyed", "1", "17", "words"));
-  EXPECT_EQ(std::get<peer::PublishedMessage>(old(NoteKind::kMessages, "x")).channel,
-            "__watch__:packet");
-  EXPECT_EQ(std::get<peer::PublishedMessage>(old(NoteKind::kFlushed, survey)).message,
-            pack_words({"5", "1", "17"}));
-}
-
-TEST(LoopChannel, IgnoresANoteOfALaterVersion) {
-  EXPECT_FALSE(LoopChannel::open(peer::LoopMessage{kNoteKinds, false, "x"}).has_value());
+TEST(LoopChannel, IgnoresTheNotesOfOtherVersions) {
+  const ManualClock clock;
+  ChannelEnd end(1, clock);
+  for (const uint8_t kind : {uint8_t{6}, uint8_t{7}, uint8_t{9}}) {
+    end.channel.receive(raft::NodeId(2), {kind, false, "x"});
+  }
+  EXPECT_TRUE(end.heard.empty());
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ Time Incidents::begin() {
     case 4:
     case 5:
       // Members of older versions do not take part in comparisons.
-      return hazards.wrong_states && configuration.level.has_state_checks() ? spoil_state(node) : 0;
+      return hazards.wrong_states ? spoil_state(node) : 0;
     default:
       return 0;
   }

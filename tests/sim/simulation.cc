@@ -90,6 +90,7 @@ Simulation::~Simulation() = default;
 
 void Simulation::choose_options() {
   raft::CoreOptions& core = member_options_.core;
+  core.level_floor = kFeatureLevelFloor;
   core.election_timeout_ticks = 10;
   core.heartbeat_interval_ticks = 2;
   core.lease_ticks = 8;
@@ -158,11 +159,6 @@ MemberOptions Simulation::draw_member_options(NodeId id) {
       2000 + world_.random(20'000) + (replicas_ != 0 ? kSitesTailBytes : 0);
   options.stage.expire_batch_max = kExpireBatchMin + world_.random(5);
   options.stage.hold_feature_level = world_.chance(30);
-  // Such a member does not report its clock, so a wrong one could mislead the others.
-  options.old_version =
-      faulty_ && wrong_clock_ == raft::kNoNode && replicas_ == 0 && world_.chance(50);
-  // Caches need their feature level.
-  if (options_.hazards.eviction) options.stage.hold_feature_level = options.old_version = false;
   options.stage.history_bytes_max = world_.random(20'000);
   options.stage.history_age_max_ms = world_.random(1000);
   return options;
@@ -182,13 +178,9 @@ void Simulation::first_nodes() {
   if (options_.hazards.wrong_clocks && voters > 1 && replicas_ == 0)
     wrong_clock_ = NodeId(1 + world_.random(voters));
   raft::Configuration configuration;
-  // At level 0, a member that has not reported its clock is assumed never to do so.
-  if (wrong_clock_ != raft::kNoNode) {
-    // Often it rises while commands arrive.
-    configuration.level = world_.chance(30) ? kReadsCarryTime : kFeatureLevelMax;
-  }
-  // Otherwise the cache only begins once the level has risen, which may take seconds.
-  if (options_.hazards.eviction && !world_.one_in(4)) configuration.level = kFeatureLevelMax;
+  // Often the level rises while commands arrive, and sometimes from below the floor.
+  if (!world_.one_in(8))
+    configuration.level = world_.chance(50) ? kFeatureLevelFloor : kFeatureLevelMax;
   for (uint64_t id = 1; id <= voters; ++id) {
     configuration.voters.emplace_back(id);
     configuration.members.push_back(member(NodeId(id)));

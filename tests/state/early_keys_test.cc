@@ -86,15 +86,11 @@ TEST_P(EarlyKeys, NoWriteOfALaterLevelTakesEffect) {
   EXPECT_EQ(run("COPY a b DB 0"), "1");
 }
 
-TEST_P(EarlyKeys, AreLoggedStoredAndRecordedAsOlderMembersDo) {
+TEST_P(EarlyKeys, AreStoredAndRecordedAsTheirReleaseDid) {
   runner_->keep_history(1 << 20);
   const Words set = {"SET", in_database_1_, in_database_1_};
   const Words qualified = in_database(0, set);
-  BatchBuilder batch;
-  batch.add(std::vector<std::string_view>(qualified.begin(), qualified.end()));
-  const std::string logged = batch_for_level(test_table(), batch.take(), FeatureLevel(0));
-  EXPECT_EQ(logged, plain_batch(set));
-  runner_->apply(logged);
+  runner_->apply(plain_batch(set));
   EXPECT_EQ(runner_->modified(in_database_1_), (EventId{1, 0}));
   EXPECT_EQ(runner_->history(), Words{"set 1-0 " + in_database_1_ + "=" + in_database_1_});
   EXPECT_EQ(runner_->event_batch()[0].key, qualified[1]);

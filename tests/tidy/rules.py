@@ -159,6 +159,8 @@ LEVEL_HANDLERS = {  # path: why it may compare feature levels or use their numbe
     "src/replica/members/feature_levels.cc": "finds the level that all members support",
     "src/replica/members/administration.cc": "raises the level",
 }
+REPLAYERS = ("src/command/", "src/state/", "src/script/", "src/rdb/", "storage/", "raft/")
+REPLAYERS += ("src/replica/applier", LEVELS_HEADER)
 
 OPEN_WORK = re.compile(r"\b(TO" + r"DO|FIX" + r"ME|XX" + r"X)\b")
 TOP_LEVEL = {
@@ -419,6 +421,31 @@ def features_are_asked_by_name(tree):
         for match in raw_level_pattern(constants, code).finditer(code):
             number = code.count("\n", 0, match.start()) + 1
             yield path, number, f"compares feature levels: use a predicate of {LEVELS_HEADER}"
+
+
+def names_up_to_the_floor(header):
+    """The predicates that hold wherever clients are served, and the constants of their levels."""
+    floor = int(re.search(r"kFeatureLevelFloor\{(\d+)\}", header)[1])
+    predicates = re.findall(r"(has_\w+)\(\) const \{ return number_ >= (\d+);", header)
+    names = {name for name, level in predicates if int(level) <= floor}
+    constants = re.findall(r"(k\w+) =\s+first_level_with\(&FeatureLevel::(\w+)\)", header)
+    return names, {constant for constant, name in constants if name in names}
+
+
+@rule
+def only_replay_knows_older_levels(tree):
+    predicates, constants = names_up_to_the_floor(tree.code(LEVELS_HEADER))
+    older = re.compile(
+        rf"(?:[lL]evel(?:\(\))?(?:\.load\([\w:]*\))?(?:\.|->|::))({'|'.join(predicates)})\b"
+        rf"|(?<!::)\b({'|'.join(constants)})\b"
+    )
+    for path in production(tree):
+        if path.startswith(REPLAYERS):
+            continue
+        for number, line in tree.code_lines(path):
+            match = older.search(line)
+            if match and line.strip(" ,") != match[0]:  # that would be an enumerator
+                yield path, number, f"{match[1] or match[2]} always holds where clients are served"
 
 
 @rule

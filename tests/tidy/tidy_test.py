@@ -24,9 +24,12 @@ GOOD = {
     '  log.time(1);\n  return 1\'000;\n}\n',
     "raft/CMakeLists.txt": "kvorum_module(kvorum_raft SOURCES core.cc)\n",
     "src/base/mailbox.h": HEADER + "std::mutex mutex_;\n",
-    "src/base/feature_level.h": HEADER + "FeatureLevel kSites{9};\nbool b = a < kSites;\n",
-    "src/replica/sites.h": HEADER + "bool b = now.level.has_sites() && level.allows(row.level);\n"
-    "Row row{.level = kSites};\nbool c = kind == Kind::kSites || level > 3;\n",
+    "src/base/feature_level.h": HEADER + "bool has_sites() const { return number_ >= 9; }\n"
+    "bool has_news() const { return number_ >= 12; }\nFeatureLevel kFeatureLevelFloor{11};\n"
+    "FeatureLevel kSites = first_level_with(&FeatureLevel::has_sites);\nbool b = a < kSites;\n",
+    "storage/store/sites.h": HEADER + "bool b = level.has_sites();\nRow row{.level = kSites};\n",
+    "src/replica/sites.h": HEADER + "bool b = now.level.has_news() && level.allows(row.level);\n"
+    "bool c = kind == Kind::kSites || level > 3;\n",
     "src/base/README.md": "`mailbox`\n",
     "src/replica/stage.h": HEADER + '#include "raft/core.h"\n',
     "src/replica/README.md": "`stage.h`\n",
@@ -138,6 +141,11 @@ BAD = {
         {"src/command/x.cc": "bool b = needed > core_.configuration().level;\n"},
         {"src/command/x.cc": "bool b = state.feature_level.load() < needed;\n"},
         {"src/command/x.cc": "bool b = keys.feature_level().number() > 3;\n"},
+    ],
+    rules.only_replay_knows_older_levels: [
+        {"src/server/x.h": HEADER + "bool b = state.feature_level.load().has_sites();\n"},
+        {"src/replica/x.h": HEADER + "bool b = core_.configuration().level.has_sites();\n"},
+        {"src/node/x.h": HEADER + "Row row{.level = kSites};\n"},
     ],
     rules.determinism: [
         {"raft/core.cc": "auto t = std::time(nullptr);\n"},

@@ -171,9 +171,8 @@ Status perform_takeover(client::Remote& node, const client::Request& preview, st
   auto plan = ask_for_plan(node, preview);
   if (!plan) return tl::unexpected(plan.error());
   client::Request confirmed = preview;
-  if (plan_id.empty()) plan_id = (*plan)["plan"];  // older versions have none
-  if (!plan_id.empty()) confirmed.insert(confirmed.end(), {"PLAN", plan_id});
-  confirmed.emplace_back("YES");
+  if (plan_id.empty()) plan_id = (*plan)["plan"];
+  confirmed.insert(confirmed.end(), {"PLAN", plan_id, "YES"});
   if (auto begun = confirm_takeover(node, confirmed, deadline)) {
     plan = std::move(begun);
     print_takeover_plan(*plan);

@@ -22,7 +22,6 @@ client::Expected<void> read_history_pages(client::Remote& client, bool back,
                                           const TakeEntry& take) {
   size_t count = kHistoryPageEntries;
   bool start_taken = !back;
-  bool with_previous = !back;
   while (true) {
     const bool excludes = back && start_taken;
     client::Request request{back ? "XREVRANGE" : "XRANGE",
@@ -31,13 +30,8 @@ client::Expected<void> read_history_pages(client::Remote& client, bool back,
                             back ? "-" : "+",
                             "COUNT",
                             std::to_string(count)};
-    if (with_previous) request.emplace_back("WITHPREVIOUS");
+    if (!back) request.emplace_back("WITHPREVIOUS");
     const auto reply = client.call(request);
-    // Older nodes do not know the option.
-    if (!reply && reply.error().message == "ERR syntax error" &&
-        std::exchange(with_previous, false)) {
-      continue;
-    }
     // The values may be too large for one reply.
     if (!reply && reply.error().kind == client::ErrorKind::kInvalid && count > 2) {
       count /= 4;

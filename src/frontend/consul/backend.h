@@ -62,8 +62,6 @@ class Backend {
   virtual uint64_t changes_of_users() const = 0;
   virtual std::vector<Member> members() const = 0;
   virtual Member self() const = 0;
-  // All members know agents and named nodes.
-  virtual bool has_agents() const = 0;
   // The reply to the DNS query of an agent. The error is the body of a reply with status 400.
   virtual Result<std::string> answer_dns(const Request& request,
                                          FunctionRef<bool(const client::Record&)> may_see) = 0;

@@ -17,11 +17,7 @@ Status form_cluster(storage::Store& store, const raft::Member& self, bool hold_l
   configuration.voters = {self.id};
   configuration.members = {self};
   configuration.members[0].replica = false;
-  if (hold_level) {
-    configuration.members[0].site.clear();
-  } else {
-    configuration.level = kFeatureLevelMax;
-  }
+  configuration.level = hold_level ? kFeatureLevelFloor : kFeatureLevelMax;
   std::unique_ptr<storage::Writer> writer = store.new_writer();
   storage::Transaction& transaction = writer->begin();
   transaction.set_configuration(configuration);

@@ -80,7 +80,6 @@ storage::StoreOptions store_options(const DataFolder& folder, const Config& conf
   options.cache_bytes = store_bytes_of(config);
   options.readers_max =
       2 * io_threads_of(config) + long_read_threads_of(config) + config.embedded.readers + 4;
-  options.small_blocks = !config.raft.hold_feature_level;
   options.log = in_this_compartment(log_store);
   return options;
 }

@@ -231,13 +231,10 @@ void Peers::peer_message(raft::NodeId from, peer::Message message) {
       secret_.heard(from, words, raft::Term(state_.term.load()));
     });
   }
-  if (LoopChannel::carries(message)) {
+  if (auto* note = std::get_if<peer::LoopMessage>(&message)) {
     // A member that this node does not know yet may publish, but ask nothing.
-    const auto* typed = std::get_if<peer::LoopMessage>(&message);
-    const bool has_messages = typed != nullptr
-                                  ? typed->kind == static_cast<uint8_t>(NoteKind::kMessages)
-                                  : std::holds_alternative<peer::PublishedMessage>(message);
-    if (has_messages || is_member) on_loop_message_(from, std::move(message));
+    const bool has_messages = note->kind == static_cast<uint8_t>(NoteKind::kMessages);
+    if (has_messages || is_member) on_loop_message_(from, std::move(*note));
     return;
   }
   large_messages_->pass({from, std::move(message)});

@@ -61,7 +61,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   }
   // Sets the callback for messages to the client loops. It runs on the network's thread. Call this
   // before start().
-  using LoopMessageHeard = std::function<void(raft::NodeId from, peer::Message message)>;
+  using LoopMessageHeard = std::function<void(raft::NodeId from, peer::LoopMessage message)>;
   void on_loop_message(LoopMessageHeard heard) { on_loop_message_ = std::move(heard); }
   void start();
   // No more messages arrive after it returns. Call this before the raft stage ends.
@@ -81,7 +81,6 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   void send_later(raft::NodeId to, peer::Message message) override {
     network_->post_send_later(to, std::move(message));
   }
-  void broadcast(peer::Message message) override { network_->post_send_all(std::move(message)); }
   void post_add(std::string address, replica::AdminDone done) override {
     identity_->post_add(std::move(address), std::move(done));
   }

@@ -143,10 +143,6 @@ consul::Member ConsulPort::self() const {
   return {node_.identity.node.value(), {"127.0.0.1", config_->server.port, {}}, true};
 }
 
-bool ConsulPort::has_agents() const {
-  return node_.state.feature_level.load().has_agents();
-}
-
 std::string ConsulPort::agent_of() const {
   return service_->agent_of();
 }

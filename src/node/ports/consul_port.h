@@ -44,7 +44,6 @@ class ConsulPort final : private consul::Backend {
   uint64_t changes_of_users() const override;
   std::vector<consul::Member> members() const override;
   consul::Member self() const override;
-  bool has_agents() const override;
   Result<std::string> answer_dns(const consul::Request& request,
                                  FunctionRef<bool(const client::Record&)> may_see) override;
   bool leads() const override;

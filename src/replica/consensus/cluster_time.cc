@@ -14,8 +14,7 @@ constexpr Monotonic kTellTimeEvery = std::chrono::seconds(1);
 // A new leader waits for these notes, and one may be lost. So they are repeated soon at first, then
 // less often.
 constexpr Monotonic kTellFirst = std::chrono::milliseconds(100);
-// A member that answers but has not sent its clock by now runs an old version that never does. Only
-// a cluster at level 0 may have such members.
+// A new leader waits this long for the clocks of the voters beyond a majority.
 constexpr Monotonic kSilentAfter = std::chrono::milliseconds(500);
 
 // The largest corrections, as fractions of the time that has passed. A lock must not expire
@@ -174,13 +173,9 @@ int64_t ClusterTime::agreed_us() const {
 }
 
 int64_t ClusterTime::wall_us_of(raft::NodeId voter, Monotonic now) const {
-  const int64_t own = own_wall_us();
-  if (voter == core_.leader()) return own;
+  if (voter == core_.leader()) return own_wall_us();
   const auto told = wall_offsets_us_.find(voter);
-  if (told != wall_offsets_us_.end()) return to_us(now) + told->second;
-  const bool silent = !core_.configuration().level.has_clock_reports() &&
-                      now - led_since_ >= kSilentAfter && core_.recently_active(voter);
-  return silent ? own : 0;
+  return told == wall_offsets_us_.end() ? 0 : to_us(now) + told->second;
 }
 
 void ClusterTime::steer(int64_t target_us, Monotonic now) {

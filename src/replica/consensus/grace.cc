@@ -21,8 +21,7 @@ constexpr int kGracePerOutage = 2;
 void Grace::advance() {
   if (options_.grace.count() == 0) return;
   if (std::exchange(term_, core_.term()) != core_.term()) {
-    const bool expected = core_.configuration().level.has_grace();
-    state_.cluster_time.set_valid_from(expected ? PublishedTime::kUndecided : 0);
+    state_.cluster_time.set_valid_from(PublishedTime::kUndecided);
   }
   if (core_.role() == raft::Role::kLeader) {
     if (time_.known()) lead(ticks_.due_at(ticks_.now()));
@@ -43,7 +42,7 @@ void Grace::lead(Monotonic now) {
     available_at_ = needed && !proposed ? now - outage : now;
   } else if (order_.known() && !state_.log_blocked.load(std::memory_order_relaxed)) {
     const Monotonic stall = now - available_at_.value_or(now);
-    const bool needed = stall >= kStalledOutageMin && core_.configuration().level.has_grace();
+    const bool needed = stall >= kStalledOutageMin;
     if (needed && !propose(stall)) return;
     if (needed) state_.cluster_time.set_valid_from(proposed_.value());
     available_at_ = now;
@@ -87,7 +86,6 @@ Monotonic Grace::length_for(Monotonic outage) const {
 }
 
 bool Grace::propose(Monotonic outage) {
-  if (!core_.configuration().level.has_grace()) return false;
   const Monotonic length = length_for(outage);
   command::BatchBuilder batch(options_.value_bytes_max);
   for (const std::string& prefix : options_.grace_prefixes) {

@@ -111,7 +111,7 @@ bool LargeWork::executes() {
 
 // A follower tells its leader, which tells all.
 void LargeWork::tell() {
-  if (ticks_.now() < next_note_tick_ || !core_.configuration().level.has_any_size()) return;
+  if (ticks_.now() < next_note_tick_) return;
   next_note_tick_ = ticks_.after(kBusyNotePeriod);
   const bool leads = core_.role() == raft::Role::kLeader;
   for (const raft::Member& member : core_.configuration().members) {

@@ -61,7 +61,6 @@ void ReadPolls::advance() {
   const bool settled = core_.configuration_index() <= applied &&
                        raft::find_member(core_.configuration().members, self_) != nullptr;
   if ((!waited && stalled_at_ != applied) || !settled) return;
-  if (!core_.configuration().level.has_read_polls()) return;
   stalled_at_ = applied;
   begin();
 }

@@ -73,16 +73,12 @@ std::optional<Monotonic> ReadRequests::take_freshness() {
 }
 
 // The follower's state may still have keys that this leader's clients saw expire, so the reply
-// carries the leader's time. Older versions expect a note, which may be lost.
+// carries the leader's time.
 void ReadRequests::add_time(raft::Envelope& envelope) {
   auto* reply = std::get_if<raft::ReadIndexReply>(&envelope.message);
   if (reply == nullptr || !reply->granted || !time_.known()) return;
-  if (core_.configuration().level.has_time_in_reads()) {
-    reply->time = time_.now();
-    reply->index = with_grace(reply->index);
-  } else {
-    time_.tell(envelope.to);
-  }
+  reply->time = time_.now();
+  reply->index = with_grace(reply->index);
 }
 
 void ReadRequests::take_time(const raft::Envelope& envelope) {

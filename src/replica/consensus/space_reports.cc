@@ -72,7 +72,7 @@ void SpaceReports::leader_changed() {
 std::optional<SpaceBudget> SpaceReports::own() const {
   const std::optional<OwnRoom> measured = state_.space.own();
   const std::optional<uint64_t> used = state_.space.used();
-  if (!measured || !used || !core_.configuration().level.has_space_budget()) return std::nullopt;
+  if (!measured || !used) return std::nullopt;
   // The log writer may have found the disk low since it was measured.
   const uint64_t room = state_.refuses_writes() ? 0 : measured->room;
   return SpaceBudget{.limit = measured->used.value_or(*used) + room, .spare = measured->spare};
@@ -96,7 +96,7 @@ void SpaceReports::tick() {
   }
   const std::optional<SpaceBudget> report = own();
   const uint64_t lacking = state_.space.own().value_or(OwnRoom()).lacking;
-  if (!report && (lacking == 0 || !core_.configuration().level.has_space_budget())) return;
+  if (!report && lacking == 0) return;
   const bool news =
       report && (!told_ || differs_much(*told_, *report, state_.space.used().value_or(0)));
   if (!news && ticks_.now() < repeat_tick_) return;

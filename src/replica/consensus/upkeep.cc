@@ -10,7 +10,8 @@ namespace kvorum::replica {
 
 // The limits of the event history and of the space are decided before the first write of the term.
 void Upkeep::begin_to_lead() {
-  if (led_term_ == core_.term() || !core_.leader_ready() || !order_.known() || !time_.known()) {
+  if (led_term_ == core_.term() || !core_.leader_ready() || !order_.known() || !time_.known() ||
+      !core_.configuration().level.is_served()) {
     return;
   }
   led_term_ = core_.term();

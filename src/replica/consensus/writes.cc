@@ -96,6 +96,8 @@ bool Writes::send_batch(const std::string& data, const PendingBatches::Copy& cop
   // This node has not received any entries yet. The snapshot that it will get may contain the
   // write, but not its reply.
   if (core_.commit_index() == raft::Index()) return false;
+  // A leader of an earlier release would log the batch at a level that it was not made for.
+  if (!core_.configuration().level.is_served()) return false;
   peers_.send(core_.leader(), peer::ForwardedBatch{copy()});
   return true;
 }

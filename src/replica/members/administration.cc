@@ -245,11 +245,11 @@ void Administration::look_after_members(uint64_t tick, UnixMillis now) {
   level_held_back_by_ = levels_.held_back_by(current);
   if (!core_.leader_ready()) return;
   raft::Configuration target = current;
-  if (!current.learners.empty()) {
+  if (!current.learners.empty() && current.level.is_served()) {
     const raft::CoreStatus status = core_.status();
     target = after_succession(status).value_or(promoted(current, due_for_promotion(status)));
   }
-  target.level = std::max(current.level, levels_.common(current));
+  target.level = levels_.target(current);
   if (target == current) return;
   std::vector<raft::NodeId> gone = raft::others(current, core_.leader());
   std::erase_if(gone, [&](raft::NodeId id) { return raft::is_member(target, id); });
@@ -257,8 +257,8 @@ void Administration::look_after_members(uint64_t tick, UnixMillis now) {
   std::erase_if(new_voters, [&](raft::NodeId id) { return raft::is_voter(current, id); });
   const bool raises = target.level > current.level;
   // This is refused while another change is in progress, and tried again later.
-  if (!core_.propose_configuration(std::move(target), now)) return;
-  if (raises) log_info("raising the feature level, because all members support a higher one");
+  if (!core_.propose_configuration(target, now)) return;
+  if (raises) log_info("raising the feature level to {}", target.level);
   for (const raft::NodeId id : new_voters)
     log_info("node {} has caught up, and becomes a voter", id);
   if (!gone.empty()) {

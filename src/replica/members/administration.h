@@ -56,7 +56,7 @@ class Administration {
   // The link to this node is new. Requests and answers may have been lost with the old link.
   void linked(raft::NodeId node);
   void reported(raft::NodeId from, const AdminWords& report);
-  // Called at every tick. Now and then it tells the leader, in a note that older versions ignore:
+  // Called at every tick. Now and then it tells the leader, in a note:
   //   note = "disk-use" <used bytes> <free bytes>
   void measured_disk(DiskUse disk, uint64_t tick);
   // See StateCheck.

@@ -111,9 +111,7 @@ void DiskHandover::tell_leader(Monotonic now) {
   told_ = core_.leader();
   told_unfit_ = unfit;
   told_at_ = now;
-  const bool marginal =
-      state_.disk_marginal.load() && core_.configuration().level.has_space_budget();
-  const std::string_view room = marginal ? kMarginal : kFree;
+  const std::string_view room = state_.disk_marginal.load() ? kMarginal : kFree;
   tell_(told_, {0, {std::string(kAboutDisk), std::string(unfit ? kFull : room)}});
   if (!sync_time_) return;
   const bool slow = now < counts_as_slow_until_ || core_.disk_stalls();

@@ -28,7 +28,7 @@ class DiskHandover {
   void set_stall_time(std::chrono::milliseconds time) { stall_time_ = time; }
   // Returns false if the note is about something else.
   //   note = "disk" ("free" | "full")     "full" also stands for a damaged or wrong store
-  //        | "disk" "marginal"            free, but see NodeState::disk_marginal; since level 11
+  //        | "disk" "marginal"            free, but see NodeState::disk_marginal
   //        | "disk-sync" microseconds     how long its recent syncs took
   //        | "disk" "refuses"             from a leader whose disk is full
   bool heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now);

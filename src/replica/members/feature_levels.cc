@@ -7,6 +7,7 @@
 #include "base/logger.h"
 #include "base/parse_number.h"
 #include "raft/configuration.h"
+#include "raft/quorum.h"
 
 namespace kvorum::replica {
 
@@ -21,15 +22,17 @@ Status check_feature_level(FeatureLevel level, const std::string& whose) {
 std::string too_old_to_join(raft::NodeId node, FeatureLevel supported, FeatureLevel level) {
   if (supported >= level) return {};
   return fmt::format(
-      "{} {}, and node {} runs a version of kvorum that supports only {}: upgrade it before it "
-      "joins",
-      kTooOldToJoin, level, node, supported);
+      "ERR the cluster is at feature level {}, and node {} runs a version of kvorum that supports "
+      "only {}: upgrade it before it joins",
+      level, node, supported);
 }
 
 std::string too_early(const command::CommandSpec& spec, command::Args args,
                       const NodeState& state) {
   const FeatureLevel needed = command::level_of(spec, args);
-  const bool known = knows_level(state);
+  if (needed <= kFeatureLevelFloor) return {};
+  // This comes first, because the level is published earlier.
+  const bool known = state.applied_index.load() > 0 && !state.joining();
   const FeatureLevel level = state.feature_level.load(std::memory_order_relaxed);
   if (level.allows(needed)) return {};
   if (!known) return std::string(kStillJoining);
@@ -77,17 +80,24 @@ void FeatureLevels::ask(const raft::Configuration& configuration) {
 
 FeatureLevel FeatureLevels::supported_by(raft::NodeId member,
                                          const raft::Configuration& configuration) const {
-  if (member == self_) return hold_ ? configuration.level : kFeatureLevelMax;
+  if (member == self_) {
+    return hold_ ? std::max(configuration.level, kFeatureLevelFloor) : kFeatureLevelMax;
+  }
   auto known = supported_.find(member);
   return known == supported_.end() ? FeatureLevel() : known->second.level.value_or(FeatureLevel());
 }
 
-FeatureLevel FeatureLevels::common(const raft::Configuration& configuration) const {
+FeatureLevel FeatureLevels::target(const raft::Configuration& configuration) const {
   FeatureLevel common = kFeatureLevelMax;
   for (const raft::Member& member : configuration.members) {
     common = std::min(common, supported_by(member.id, configuration));
   }
-  return common;
+  const FeatureLevel of_majority(
+      static_cast<uint32_t>(raft::quorum_value(configuration, [&](raft::NodeId voter) -> uint64_t {
+        return supported_by(voter, configuration).number();
+      })));
+  const FeatureLevel floor = of_majority.is_served() ? kFeatureLevelFloor : FeatureLevel();
+  return std::max({configuration.level, common, floor});
 }
 
 raft::NodeId FeatureLevels::held_back_by(const raft::Configuration& configuration) const {

@@ -1,6 +1,6 @@
 // FeatureLevels: the feature level that each member supports, as far as this node knows. It asks
-// the members repeatedly, because a member may run another version after it has reconnected. A
-// member that does not answer runs a version without levels. Owned by Administration.
+// the members repeatedly, because a member may run another version after it has reconnected.
+// Owned by Administration.
 #pragma once
 
 #include <cstdint>
@@ -23,15 +23,8 @@ namespace kvorum::replica {
 // host:port".
 Status check_feature_level(FeatureLevel level, const std::string& whose);
 // Why a node that supports `supported` can't join a cluster at `level`; empty when it can.
-// Nodes of all versions recognize this answer by its start.
-inline constexpr std::string_view kTooOldToJoin = "ERR the cluster is at feature level";
 std::string too_old_to_join(raft::NodeId node, FeatureLevel supported, FeatureLevel level);
 
-// False until a node that joins has its data. Call this before looking at the level, which is
-// published earlier.
-inline bool knows_level(const NodeState& state) {
-  return state.applied_index.load() > 0 && !state.joining();
-}
 // Why the cluster's level does not allow the command yet; empty when it does.
 std::string too_early(const command::CommandSpec& spec, command::Args args, const NodeState& state);
 
@@ -44,7 +37,7 @@ class FeatureLevels {
 
   FeatureLevels(raft::NodeId self, Tell tell) : self_(self), tell_(std::move(tell)) {}
 
-  // While the level is held, this node claims to support only the cluster's current level.
+  // While the level is held, this node claims to support only the current level, or the floor.
   void hold(bool hold) { hold_ = hold; }
   // The member may run another version now.
   void linked(raft::NodeId member) { supported_.erase(member); }
@@ -53,10 +46,11 @@ class FeatureLevels {
   // Asks the members that are not known to support everything this node does.
   void ask(const raft::Configuration& configuration);
 
-  // 0: unknown, or a version without levels.
+  // 0: unknown.
   FeatureLevel supported_by(raft::NodeId member, const raft::Configuration& configuration) const;
-  // The level that all members support.
-  FeatureLevel common(const raft::Configuration& configuration) const;
+  // The level that the cluster should have: the one that all members support. A majority of the
+  // voters is enough to reach the floor, so that a dead member cannot keep the cluster down.
+  FeatureLevel target(const raft::Configuration& configuration) const;
   // The member that supports the lowest level; none if all support this program's level.
   raft::NodeId held_back_by(const raft::Configuration& configuration) const;
 

@@ -28,12 +28,6 @@ std::string unknown_member(raft::NodeId id) {
   return fmt::format("ERR node {} is not a member: see RAFT MEMBERS", id);
 }
 
-std::string sites_too_early(FeatureLevel level) {
-  return fmt::format(
-      "ERR replicas and sites need feature level {}, and the cluster is at {}: upgrade all members",
-      kSites, level);
-}
-
 std::string bad_site_name() {
   return fmt::format("ERR a site's name has {}", kSiteNameIs);
 }
@@ -97,7 +91,6 @@ std::string Administration::why_not_added(const AddMember& request) const {
       too_old_to_join(wanted.id, request.supported_level.value_or(FeatureLevel()), current.level);
   if (!why.empty()) return why;
   if (!is_site_name(wanted.site)) return bad_site_name();
-  if (wanted.replica && !current.level.has_sites()) return sites_too_early(current.level);
   const bool succeeds =
       std::ranges::count(current.members, wanted.peer_address, &raft::Member::peer_address) > 0;
   if (current.members.size() < (succeeds ? storage::kProposersMax : kMembersMax)) return {};
@@ -139,8 +132,6 @@ std::optional<Administration::End> Administration::start(Change& change, const A
   }
   if (member == nullptr) {
     if (std::string why = why_not_added(request); !why.empty()) return End{false, std::move(why)};
-    // It names its site once the level allows that.
-    if (!target.level.has_sites()) wanted.site.clear();
     // The founder's first configuration, with its feature level, is not in the log. So a new member
     // must begin with a snapshot, which it gets once the first entry has been applied and dropped.
     if (target.members.size() == 1 && core_.first_index() <= raft::Index(1)) {
@@ -182,7 +173,6 @@ std::optional<Administration::End> Administration::start(Change& change,
                                                          const DemoteMember& request,
                                                          UnixMillis now) {
   const raft::Configuration& current = core_.configuration();
-  if (!current.level.has_sites()) return End{false, sites_too_early(current.level)};
   const raft::Member* member = raft::find_member(current.members, request.node);
   if (member == nullptr) return End{false, unknown_member(request.node)};
   if (member->replica) return once_settled();
@@ -192,7 +182,6 @@ std::optional<Administration::End> Administration::start(Change& change,
 std::optional<Administration::End> Administration::start(Change& change, const NameSite& request,
                                                          UnixMillis now) {
   raft::Configuration target = core_.configuration();
-  if (!target.level.has_sites()) return End{false, sites_too_early(target.level)};
   if (!is_site_name(request.site)) return End{false, bad_site_name()};
   const auto member = std::ranges::find(target.members, request.node, &raft::Member::id);
   if (member == target.members.end()) return End{false, unknown_member(request.node)};
@@ -229,7 +218,6 @@ std::optional<Administration::End> Administration::start(Change& change,
 std::optional<Administration::End> Administration::start(Change& change, const MoveVoters& request,
                                                          UnixMillis now) {
   const raft::Configuration& current = core_.configuration();
-  if (!current.level.has_sites()) return End{false, sites_too_early(current.level)};
   if (!is_site_name(request.site)) return End{false, bad_site_name()};
   std::set<std::string_view> sites;
   for (const raft::Member& member : current.members) sites.insert(member.site);

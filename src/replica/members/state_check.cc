@@ -100,10 +100,6 @@ raft::Index StateCheck::equal_at(raft::NodeId member) const {
 
 void StateCheck::advance(uint64_t tick, UnixMillis now) {
   tick_ = tick;
-  if (!core_.configuration().level.has_state_checks()) {
-    if (pass_) end(false, "ERR members can be compared once all of them are upgraded");
-    return;
-  }
   const bool led = std::exchange(leads_, core_.role() == raft::Role::kLeader);
   if (!leads_) return interrupt();
   if (!led) begin_soon();

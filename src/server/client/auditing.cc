@@ -17,8 +17,7 @@ std::string encoded_author(const Session& session) {
 }  // namespace
 
 std::string logged_author(const NodeServices& node, const Session& session) {
-  const bool wanted = node.audit && node.state.feature_level.load().has_authors();
-  return wanted ? encoded_author(session) : std::string();
+  return node.audit ? encoded_author(session) : std::string();
 }
 
 AuditedCommand::AuditedCommand(const NodeServices& node, const Session& session,

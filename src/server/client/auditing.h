@@ -11,7 +11,7 @@
 
 namespace kvorum::server {
 
-// For WriteBatcher::sign(). Empty without an audit log, or if older members could not read it.
+// For WriteBatcher::sign(). Empty without an audit log.
 std::string logged_author(const NodeServices& node, const Session& session);
 // The same for a write to keys.
 inline std::string author_of_keys(const NodeServices& node, const Session& session) {

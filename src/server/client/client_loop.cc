@@ -81,7 +81,7 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::L
       read_points_(*this, scheduler_),
       reader_(node.store, node.state),
       writes_(number, node.raft, replica::kEntryBytesMax, log_memory_of(config()).inflight_bytes,
-              write_limits_of(config(), context_.feature_level()).value_bytes),
+              config().storage.max_value_bytes),
       changes_(context_, output_limits_, subscribers_, tracking_, scheduler_),
       subscribers_(
           context_, reader_, output_limits_, changes_,

@@ -51,9 +51,6 @@ class LocalReader {
       finish_turn();  // the version is published before the applied index
     } while (!look([&read](const command::DataView& data) { read(data.rows()); }));
   }
-  FeatureLevel feature_level() const {
-    return state_.feature_level.load(std::memory_order_relaxed);
-  }
   const storage::Reader& reader() const { return *reader_; }
   // Grows whenever somebody asks for a view.
   uint64_t uses() const { return uses_; }

@@ -34,7 +34,7 @@ ClientLoop& LoopGroup::add(NodeServices& node, net::LoopDriver* driver) {
   if (number > 0) return loop;
   node_ = &node;
   channel_ = std::make_unique<LoopChannel>(
-      LoopChannel::Member{node.peers, node.clock, node.state.feature_level, node.identity.node,
+      LoopChannel::Member{node.peers, node.clock, node.identity.node,
                           node.identity.run},
       [this](raft::NodeId from, Note note) { heard(from, std::move(note)); });
   messages_ =
@@ -130,16 +130,13 @@ void LoopGroup::published(std::vector<command::ScriptMessage> messages) {
   if (!bundle.empty()) messages_->post_from_script(std::move(bundle));
 }
 
-void LoopGroup::from_peer(raft::NodeId from, peer::Message message) {
-  std::optional<Note> note = LoopChannel::open(std::move(message));
-  if (note && (running_.load() || note->kind == NoteKind::kQuestion))
-    channel_->receive(from, std::move(*note));
+void LoopGroup::from_peer(raft::NodeId from, peer::LoopMessage message) {
+  if (running_.load() || message.kind == static_cast<uint8_t>(NoteKind::kQuestion))
+    channel_->receive(from, std::move(message));
 }
 
 void LoopGroup::heard(raft::NodeId from, Note note) {
-  if (note.kind == NoteKind::kMessages || note.kind == NoteKind::kBundle) {
-    return messages_->post_from_peer(from, std::move(note));
-  }
+  if (note.kind == NoteKind::kMessages) return messages_->post_packet(from, std::move(note.body));
   if (note.kind == NoteKind::kReads) {
     return loops_[0]->post_task([news = std::move(note.body)](ClientLoop& loop) {
       loop.node().state.key_uses.hear(news, loop.reader().now(loop.now()));

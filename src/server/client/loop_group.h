@@ -50,8 +50,8 @@ class LoopGroup final : public Loops {
   void post_all(ClientLoop::Task task) { post_to_each(std::move(task)); }
   LoopChannel& channel() override { return *channel_; }
   MessageExchange& messages() override { return *messages_; }
-  // For a message that LoopChannel::carries(). Any thread, also before start().
-  void from_peer(raft::NodeId from, peer::Message message);
+  // Any thread, also before start().
+  void from_peer(raft::NodeId from, peer::LoopMessage message);
   // Sends a message to the subscribers with PortPolicy::hears_announcements. Any thread.
   void announce(std::string channel, std::string message);
 

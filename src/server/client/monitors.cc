@@ -7,7 +7,7 @@
 #include "command/qualified_command.h"
 #include "net/connection.h"
 #include "server/client/loops.h"
-#include "server/client/select.h"
+#include "server/command_limits.h"
 #include "server/session/authentication.h"
 #include "server/watch/event_text.h"
 
@@ -37,8 +37,7 @@ uint32_t Monitors::show_queued(const Session& session, uint32_t database,
     const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     if (queued.spec->role == command::Role::kSelect) {
       const int64_t number = command::parse_integer(args[1]).value_or(-1);
-      const bool selects = select_refusal(loop_.config(), loop_.node.state, number).empty();
-      if (selects) database = static_cast<uint32_t>(number);
+      if (is_database(loop_.config(), number)) database = static_cast<uint32_t>(number);
     }
     show(session, database, *queued.spec, args);
   }

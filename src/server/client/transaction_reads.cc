@@ -19,21 +19,14 @@ namespace kvorum::server {
 
 namespace {
 
-// For trying the reads of a transaction: about 20 ms, and the size of one reply. Below kAnySize,
-// the executor allows a transaction as many steps.
+// For trying the reads of a transaction: about 20 ms, and the size of one reply.
 constexpr uint64_t kTriedStepsMax = 4 << 20;
 constexpr uint64_t kTriedReplyBytesMax = 16 << 20;
 
 }  // namespace
 
-uint64_t early_handled_bytes_max(uint64_t value_bytes_max) {
-  return command::kTransactionValuesMax * std::max(value_bytes_max, command::kValueBytesMaxDefault);
-}
-
 HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedCommand> commands,
-                                uint64_t value_bytes_max, uint64_t reply_bytes_max) {
-  const bool early = !keys.feature_level().has_any_size();
-  const uint64_t early_max = early_handled_bytes_max(value_bytes_max);
+                                uint64_t reply_bytes_max) {
   keys.allow(kTriedStepsMax);
   uint64_t written = 0;
   uint64_t returned = 0;
@@ -52,16 +45,15 @@ HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedC
       text.clear();
       resp::ReplyWriter reply(
           text, resp::Protocol::kResp2,
-          early ? early_max - std::min(answered, early_max) : kTriedReplyBytesMax);
+          kTriedReplyBytesMax);
       command::run_read(*read, keys, args, reply);
       tries_reads = !reply.incomplete();
       answered += text.size();
     }
-    if (early && (!tries_reads || written > early_max)) return {early_max, true};
-    if (!early && returned + answered > reply_bytes_max) break;
+    if (returned + answered > reply_bytes_max) break;
   }
   const uint64_t untried = tries_reads ? 0 : kTriedReplyBytesMax;
-  return {written + answered + returned + untried, false, early ? returned : returned + answered};
+  return {written + answered + returned + untried, returned + answered};
 }
 
 EventId seen_after(const command::ReachedRevision& reached, uint64_t changes) {

@@ -17,14 +17,11 @@ namespace kvorum::server {
 
 class Users;
 
-// Below kAnySize, how many bytes of values a transaction that writes may read or rewrite.
-uint64_t early_handled_bytes_max(uint64_t value_bytes_max);
-
 // How many bytes of values a transaction that writes would return or rewrite, judged by the current
 // values of its keys. Its reads are tried for that, as far as a client loop has time. Once more
 // than `reply_bytes_max` is returned, the rest is not looked at.
 HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedCommand> commands,
-                                uint64_t value_bytes_max, uint64_t reply_bytes_max);
+                                uint64_t reply_bytes_max);
 
 // The last change that was visible after a transaction had made `changes` changes.
 EventId seen_after(const command::ReachedRevision& reached, uint64_t changes);

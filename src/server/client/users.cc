@@ -77,13 +77,11 @@ std::shared_ptr<const Account> make_port_account(const Config& config, std::stri
 void Users::refresh() {
   const bool joining = loop_.node.state.joining();
   const uint64_t version = loop_.node.state.shared_version.load();
-  const bool has_versions = loop_.node.state.feature_level.load().has_users_versions();
   if (version_) logins_.follow(*version_);
   const ReportForm reported = loop_.node.settings_progress.reported.load();
-  const bool shares = loop_.feature_level().has_shared_password() && !joining;
+  const bool shares = loop_.feature_level().is_served() && !joining;
   if (version == version_ && joining == preliminary_ && reported == reported_ &&
-      shares == shares_password_ && loop_.config().server.requirepass == requirepass_ &&
-      has_versions == users_version_.has_value()) {
+      shares == shares_password_ && loop_.config().server.requirepass == requirepass_) {
     return;
   }
   acl::StoredUsers stored;
@@ -93,7 +91,7 @@ void Users::refresh() {
     stored = acl::read_users(view);
     password = acl::SharedPassword::read(view);
     pending = parts_.cluster.settings().pending(view);
-    if (has_versions) users_version_ = acl::users_version(view);
+    users_version_ = acl::users_version(view);
   });
   const bool by_cluster = std::exchange(version_, version) != version || joining != preliminary_;
   reported_ = reported;
@@ -290,19 +288,7 @@ bool Users::knows_the_cluster() const {
 
 bool Users::are_outdated() const {
   return loop_.node.state.users.leaders_version.load(std::memory_order_relaxed) >
-         users_version_.value_or(0);
-}
-
-bool Users::may_be_outdated() const {
-  constexpr std::chrono::seconds kUsualStaleness{1};
-  const replica::NodeState& state = loop_.node.state;
-  return are_checked_only_here() &&
-         state.staleness(loop_.now()).value_or(Monotonic::max()) > kUsualStaleness;
-}
-
-bool Users::are_checked_only_here() const {
-  const replica::NodeState& state = loop_.node.state;
-  return !users_version_ && state.leader_id.load() != 0 && !state.leader.load();
+         users_version_;
 }
 
 void Users::admit(Session& session) {
@@ -429,7 +415,7 @@ std::optional<acl::Denial> Users::check(const Session& session, const command::C
                                         command::Args args, uint32_t database) const {
   const acl::User* user = session.account->restricted();
   if (user == nullptr) return std::nullopt;
-  // At a low feature level, commands can name all low databases, whatever the option says.
+  // Low databases that the option hides may still have keys.
   const uint32_t databases = std::max(loop_.config().server.databases, command::kLowDatabases);
   std::optional<acl::Denial> denial =
       acl::check(*user, loop_.node.table, spec, args, {database, databases});
@@ -448,14 +434,6 @@ std::optional<acl::Denial> Users::check(const Session& session, const command::C
     }
   }
   return std::nullopt;
-}
-
-// Only the initial users can have rules that the other members may not understand.
-std::string Users::level_refusal(const Session& session, const command::CommandSpec& spec) const {
-  const bool too_early = checks_permissions_late(spec) &&
-                         !loop_.node.state.feature_level.load().has_database_rules() &&
-                         session.account->user.limits_databases();
-  return too_early ? database_rules_too_early() : std::string();
 }
 
 void Users::note_denial(const Session& session, std::string_view user, const acl::Denial& denial,
@@ -484,28 +462,11 @@ void Users::note_denial(const Session& session, std::string_view user, const acl
 
 // Looking after
 
-// Below the feature level, the others do not share their password.
-void Users::warn_if_others_have_password() {
-  if (loop_.now() < next_question_ || !find(acl::kDefaultUser)->is_open()) return;
-  next_question_ = loop_.now() + std::chrono::seconds(5);
-  parts_.cluster.surveys().ask_others({survey::kPassword}, [this](const SurveyWords& members) {
-    if (members.empty()) return;
-    next_question_ = loop_.now() + std::chrono::minutes(10);
-    log_warning(
-        "member {} has server.requirepass, but this node gives all data to clients without a "
-        "password: set the option here too, or let the feature level rise",
-        members.front());
-  });
-}
-
 void Users::look_after() {
   refresh();
   // CONFIG SET may have changed that, although the users are the same.
   if (loop_.number == 0 && clients_need_certificates(loop_.config()))
     loop_.node.peers.set_users_required(true);
-  if (loop_.number == 0 && !shares_password() && !preliminary_ && knows_the_cluster()) {
-    warn_if_others_have_password();
-  }
 }
 
 }  // namespace kvorum::server

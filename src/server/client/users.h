@@ -39,12 +39,8 @@ class Users {
   bool are_preliminary() const { return preliminary_; }
   // Whether the leader has told this node of newer users.
   bool are_outdated() const;
-  // Below feature level 11, nobody checks again what a follower passes on.
-  bool are_checked_only_here() const;
-  // Then a member that lags has to assume newer users.
-  bool may_be_outdated() const;
-  // The users version (command/acl/user_versions.h); nothing below that level.
-  std::optional<uint64_t> version() const { return users_version_; }
+  // See command/acl/user_versions.h.
+  uint64_t version() const { return users_version_; }
   // Whether the node has other members, or is to join them.
   bool are_shared() const;
 
@@ -80,8 +76,6 @@ class Users {
   std::optional<command::acl::Denial> check(const Session& session,
                                             const command::CommandSpec& spec, command::Args args,
                                             uint32_t database) const;
-  // Why the command cannot carry the session's permissions into the log; empty if it can.
-  std::string level_refusal(const Session& session, const command::CommandSpec& spec) const;
   // For ACL LOG. `context` is a literal; by default it follows from the session.
   void note_denial(const Session& session, std::string_view user,
                    const command::acl::Denial& denial, std::string_view context = {});
@@ -101,7 +95,6 @@ class Users {
 
  private:
   static void forget_login(Session& session);
-  static std::string database_rules_too_early();
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
   void apply_options(command::acl::User& user) const;
   // `by_cluster`: the replicated state has changed, and not only an option of this node.
@@ -112,20 +105,18 @@ class Users {
   void switch_account(Session& session, std::shared_ptr<const Account> account);
   void renew_states(Session& session, const Account& before);
   bool may_keep_listening(const Session& session, const Account& before) const;
-  bool can_log(command::Args change) const;
   void follow_password(command::acl::SharedPassword stored, const command::Settings& pending,
                        bool is_open);
   command::acl::PasswordHashes password_hashes() const;
   // Whether the cluster has a password that is not this node's option.
   bool has_other_password() const;
-  void warn_if_others_have_password();
 
   ClusterParts& parts_;
   LoopContext& loop_;
   WriteBatcher& writes_;
   // What the accounts were made of.
   std::optional<uint64_t> version_;
-  std::optional<uint64_t> users_version_;
+  uint64_t users_version_ = 0;
   ReportForm reported_ = ReportForm::kNone;
   std::string requirepass_;
   bool shares_password_ = false;
@@ -137,7 +128,6 @@ class Users {
   Accounts accounts_;
   std::map<uint64_t, std::function<void()>> after_change_;                     // by session
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
-  Monotonic next_question_{0};             // about the passwords of the other members
   std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
 };
 

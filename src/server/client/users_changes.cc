@@ -30,13 +30,6 @@ void Users::forget_login(Session& session) {
   session.login.authenticated = session.login.let_in = false;
 }
 
-std::string Users::database_rules_too_early() {
-  return fmt::format(
-      "ERR users with rules for databases need feature level {}: upgrade every member of the "
-      "cluster first",
-      acl::kDatabaseRules);
-}
-
 Status Users::check_requirepass(std::string_view password) const {
   if (!loop_.config().redis.replaced || password.empty()) return ok();
   acl::User stored = acl::decode_user(stored_.find(acl::kDefaultUser)->second);
@@ -51,11 +44,6 @@ Status Users::check_passwords(const acl::User& changed) const {
   return keeps ? ok() : old_password_would_stay();
 }
 
-bool Users::can_log(command::Args change) const {
-  const FeatureLevel needed = level_of(*loop_.node.table.find(change), change);
-  return loop_.node.state.feature_level.load().allows(needed);
-}
-
 void Users::change(ClientContext& client, std::string_view kind,
                    const std::vector<std::string>& words, std::function<void()> succeeded) {
   std::vector<std::string_view> args{"users", kind};
@@ -65,15 +53,7 @@ void Users::change(ClientContext& client, std::string_view kind,
   if (loop_.node.state.read_only.load() || !disk_admits(loop_.node.state, bytes, false)) {
     return client.reply().error(why_writes_are_refused(loop_.node.state));
   }
-  const std::string_view too_long =
-      length_refusal(bytes, loop_.config(), loop_.node.state.feature_level.load());
-  if (!too_long.empty()) return client.reply().error(too_long);
-  const auto is_limited = [](const auto& account) {
-    return account.second->user.limits_databases();
-  };
-  const bool has_early_users =
-      !loop_.feature_level().has_database_rules() && std::ranges::any_of(accounts_, is_limited);
-  if (!can_log(args) || has_early_users) return client.reply().error(database_rules_too_early());
+  if (bytes > kWriteBytesMax) return client.reply().error(kTooLongToWrite);
   parts_.cluster.settings().declare_now();  // the options must not undo this change
   Session& session = client.session();
   const RequestId request = client.reply_later().request();

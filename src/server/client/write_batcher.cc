@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/feature_level.h"
-#include "config/write_limits.h"
 #include "replica/raft_stage.h"
 
 namespace kvorum::server {
@@ -64,12 +62,6 @@ bool waits_for_pop(const WriteTarget& target) {
 }
 
 }  // namespace
-
-std::string_view length_refusal(size_t bytes, const Config& config, FeatureLevel level) {
-  if (level.has_any_size()) return bytes > kWriteBytesMax ? kTooLongToWrite : std::string_view();
-  return bytes > write_limits_of(config, level).command_bytes ? kTooLongForLevel
-                                                              : std::string_view();
-}
 
 WriteBatcher::WriteBatcher(uint32_t loop, replica::RaftStage& raft, size_t entry_bytes_max,
                            size_t in_flight_bytes_max, uint64_t value_bytes_max)

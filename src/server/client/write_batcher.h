@@ -34,12 +34,6 @@ namespace kvorum::server {
 inline constexpr size_t kWriteBytesMax = raft::kEntryDataBytesMax - (size_t{1} << 20);
 inline constexpr std::string_view kTooLongToWrite =
     "ERR the write is too long to be replicated; nothing was written";
-inline constexpr std::string_view kTooLongForLevel =
-    "ERR below feature level 7, a write may have 64 MiB, or server.max_command_bytes up to 239 MiB "
-    "if that is set; nothing was written";
-
-// Why a write of this size cannot be logged; empty if it can.
-std::string_view length_refusal(size_t bytes, const Config& config, FeatureLevel level);
 
 inline constexpr std::string_view kWithdrawnReply =
     "-TRYAGAIN the connection ended before there was a leader; nothing was written\r\n";

@@ -2,7 +2,6 @@
 
 #include <variant>
 
-#include "base/feature_level.h"
 #include "command/handled_value.h"
 #include "state/keyspace.h"
 
@@ -10,10 +9,10 @@ namespace kvorum::server {
 
 namespace {
 
-bool has_load(const command::CommandSpec& spec, command::Args args, FeatureLevel level) {
+bool has_load(const command::CommandSpec& spec, command::Args args) {
   const auto& write = std::get<command::Write>(spec.handler);
   if (write.returns != nullptr) return true;
-  if (write.handles == nullptr || (level.has_chunked_strings() && command::edits_string(spec)))
+  if (write.handles == nullptr || command::edits_string(spec))
     return false;
   return write.handles(args).has_value();
 }
@@ -22,7 +21,7 @@ bool has_load(const command::CommandSpec& spec, command::Args args, FeatureLevel
 
 WriteLoad write_load(const command::CommandSpec& spec, command::Args args,
                      command::Keyspace& keys) {
-  if (!has_load(spec, args, keys.feature_level())) return {};
+  if (!has_load(spec, args)) return {};
   const auto& write = std::get<command::Write>(spec.handler);
   const uint64_t handled = command::handled_bytes(write, keys, args);
   if (write.returns != nullptr) return {.handled = handled, .returned = write.returns(keys, args)};
@@ -34,7 +33,7 @@ WriteLoad write_load(const command::CommandSpec& spec, command::Args args,
 WriteLoad write_load(const command::CommandSpec& spec, command::Args args, LocalReader& reader,
                      Monotonic now) {
   WriteLoad load;
-  if (!has_load(spec, args, reader.feature_level())) return load;
+  if (!has_load(spec, args)) return load;
   // An estimate from a view that was lost will do.
   static_cast<void>(reader.look([&](const command::DataView& view) {
     command::Keyspace keys(view, reader.now(now), 0);

@@ -252,7 +252,6 @@ constexpr LocalFamily kAclPlain = kAcl.with(command::kFlagNoScript | kLoadingSta
 constexpr LocalFamily kAclAdmin = kServerAdmin.with(kLoadingStale);
 
 constexpr command::CommandSpec changing_users(command::CommandSpec row) {
-  row.level = kUsers;
   row.role = command::Role::kChangesUsers;
   return row;
 }

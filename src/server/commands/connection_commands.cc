@@ -8,7 +8,7 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/hello.h"
-#include "server/client/select.h"
+#include "server/command_limits.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/session/authentication.h"
@@ -67,8 +67,8 @@ void auth(ClientContext& client, Args args) {
 void select(ClientContext& client, Args args) {
   const std::optional<int32_t> index = command::parse_int(args[1], client.reply());
   if (!index) return;
-  const std::string refusal = select_refusal(client.loop().config(), client.node().state, *index);
-  if (!refusal.empty()) return client.reply().error(refusal);
+  if (!is_database(client.loop().config(), *index))
+    return client.reply().error(command::errors::kNoDatabase);
   client.session().database = static_cast<uint32_t>(*index);
   client.reply().ok();
 }

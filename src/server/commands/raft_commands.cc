@@ -202,7 +202,6 @@ void add(ClientContext& client, Args args) {
                          done = audit_and_answer(client, args)](bool allowed, std::string why) {
     allowed ? peers.post_add(address, done) : done(false, std::move(why));
   };
-  if (!client.loop().users().version()) return add_if_allowed(true, {});
   ask_leader(client, args, replica::CheckUsersVersion{}, std::move(add_if_allowed));
 }
 
@@ -271,7 +270,7 @@ void take_over(ClientContext& client, Args args) {
                              bool allowed, const std::string& why) {
     allowed ? peers.post_takeover(request, answer) : answer(fail("{}", why));
   };
-  if (!stops_cluster || !client.loop().users().version()) return post_if_allowed(true, {});
+  if (!stops_cluster) return post_if_allowed(true, {});
   ask_leader(client, args, replica::CheckUsersVersion{}, std::move(post_if_allowed));
 }
 
@@ -340,11 +339,6 @@ void help(ClientContext& client, Args) {
   client.reply().simple_lines(kLines);
 }
 
-constexpr CommandSpec at_level(FeatureLevel level, CommandSpec row) {
-  row.level = level;
-  return row;
-}
-
 constexpr command::Waiver kArchiveWaiver{
     may_serve_stale,
     "To back up this node although it may lack acknowledged writes, use kvorum backup --stdout "
@@ -366,22 +360,20 @@ constexpr CommandSpec kRaftRows[] = {
               "Remove a member", "id", change<replica::RemoveMember>),
     local_row(kLeaderAdmin, "raft|promote", 3, "7.0.0", "O(1), and until the learner has caught up",
               "Make a learner a voter", "id", change<replica::PromoteMember>),
-    at_level(
-        kSites,
-        local_row(kLeaderAdmin, "raft|demote", 3, "7.0.0", "O(1), and as long as the change takes",
-                  "Make a member a read replica", "id", change<replica::DemoteMember>)),
-    at_level(kSites, local_row(kLeaderAdmin, "raft|move", 3, "7.0.0",
+    local_row(kLeaderAdmin, "raft|demote", 3, "7.0.0", "O(1), and as long as the change takes",
+                  "Make a member a read replica", "id", change<replica::DemoteMember>),
+    local_row(kLeaderAdmin, "raft|move", 3, "7.0.0",
                                "O(1), and until the site has caught up",
-                               "Move the voters and the leader to a site", "site", move_voters)),
+                               "Move the voters and the leader to a site", "site", move_voters),
     local_row(kServerAdmin.with(kLoadingStale).as(command::Role::kTakeover), "raft|takeover", -2,
               "7.0.0", "O(N) where N is the number of members",
               "Go on without voters that are lost",
               "[YES] [PLAN plan] [GIVEUP id [id ...]] [YIELD cluster]", take_over),
     local_row(kLeaderAdmin, "raft|transfer", -2, "7.0.0", "O(1), and as long as it takes",
               "Hand leadership over", "[id]", change<replica::TransferLeadership>),
-    at_level(kStateChecks, local_row(kLeaderAdmin, "raft|check", 2, "7.0.0",
+    local_row(kLeaderAdmin, "raft|check", 2, "7.0.0",
                                      "O(N) where N is the size of the data",
-                                     "Compare the state of all members", "", check)),
+                                     "Compare the state of all members", "", check),
     local_row(kServerAdmin, "raft|snapshot", 2, "7.0.0",
               "O(N) where N is what changed since the last checkpoint", "Take a checkpoint now", "",
               snapshot),

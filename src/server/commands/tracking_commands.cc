@@ -204,8 +204,7 @@ void tracking(ClientContext& client, Args args) {
     const auto id = static_cast<uint64_t>(*request.redirect);
     const std::optional<uint32_t> slot = client.loop().tracking().redirects().slot_of(id);
     if (!slot) {
-      const bool on_other_nodes = may_reach_other_nodes(session) &&
-                                  client.node().state.feature_level.load().has_one_order();
+      const bool on_other_nodes = may_reach_other_nodes(session);
       return search_receiver(client.loop(), {std::move(request), id, session.reference(),
                                              client.reply_later(), on_other_nodes});
     }

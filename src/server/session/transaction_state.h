@@ -21,7 +21,6 @@ struct QueuedCommand {
 // write.
 struct HandledByTransaction {
   uint64_t bytes = 0;
-  bool too_much = false;  // only below kAnySize
   uint64_t returned = 0;  // the part of `bytes` that is only returned
 };
 

@@ -9,7 +9,7 @@ from tests.cluster.nodes import STEADY, Cluster
 from tests.cluster.releases import writes
 from tests.cluster.releases.content import OPTIONS, describe, status
 from tests.cluster.releases.stored import RELEASES, StoredCase, unpack
-from tests.cluster.upgrade_test import HOLD, LEVEL, wait_level
+from tests.cluster.upgrade_test import FLOOR, HOLD, LEVEL, refusal, wait_level
 
 SECRET = ["--raft.secret", "the secret of the stored clusters"]
 MEMBERS = ["behind", "follower", "leader"]
@@ -54,6 +54,12 @@ class KilledCluster(StoredCase):
             with node.client() as client:
                 self.check(client, level, expected)
 
+    def check_waits_for_a_majority(self, node):
+        harness.wait_until(lambda: "upgrade and start the other" in node.log(), "it says why")
+        with node.client() as client:
+            for command in (("GET", "old_s"), ("SET", "early", 1), ("PING",)):
+                self.assertRegex(refusal(client, *command), "^LOADING .* upgrade and start the")
+
     def open(self, release):
         with Cluster(0, [*OPTIONS, *SECRET, *HOLD], proxied=False) as cluster:
             level, expected = unpack(f"{release}-cluster", "cluster", cluster.folder)
@@ -62,12 +68,15 @@ class KilledCluster(StoredCase):
                 (cluster.folder / "cluster" / name).rename(node.folder / "data")
                 node.extra += ["--join", ",".join(each.address for each in nodes)]
             # Without the old leader, whose last write must then be dropped.
-            for node in nodes[:2]:
-                node.launch()
-            cluster.wait_leader()
+            nodes[0].launch()
+            if level < int(FLOOR):
+                self.check_waits_for_a_majority(nodes[0])
+            nodes[1].launch()
+            leader = cluster.wait_leader()
+            harness.wait_until(lambda: leader.call("DBSIZE") > 0, "a majority serves")
             nodes[2].start()
             self.check_members(cluster, level, expected)
-            self.assertEqual({node.status().get("feature_level") for node in nodes}, {level})
+            self.assertEqual({node.status().get("feature_level") for node in nodes}, {int(FLOOR)})
 
             for node in nodes:
                 node.call("CONFIG", "SET", "raft.hold_feature_level", "no")

@@ -84,13 +84,9 @@ class Upgrade(caches.Case):
         server.arguments += POLICY
         self.assert_held_back(server.restart(), starts=2)
 
-    def test_nothing_turns_it_on_while_a_rollback_is_possible(self):
+    def test_neither_rise_of_the_level_turns_it_on(self):
         server = self.old_server(*HOLD)
         client = self.assert_held_back(server)
-        self.assertIn("All members must be upgraded first", server.whole_log())
-        limits = ("CONFIG", "SET", "cache.databases", "0:allkeys-lru:16kb")
-        self.assertIn("needs feature level", refusal(client, *limits))
-        self.assertIn("needs feature level", refusal(client, *CONFIRM))
         raise_level(client)
         self.assert_held_back(server)
 

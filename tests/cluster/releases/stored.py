@@ -8,7 +8,7 @@ import unittest
 from tests.clients import harness
 from tests.cluster.releases import writes
 from tests.cluster.releases.content import OPTIONS, content
-from tests.cluster.upgrade_test import HOLD, LEVEL, status_of, wait_level
+from tests.cluster.upgrade_test import FLOOR, HOLD, LEVEL, status_of, wait_level
 
 HERE = pathlib.Path(__file__).resolve().parent
 # The feature level of each release.
@@ -74,7 +74,7 @@ class StoredCase(unittest.TestCase):
     def check_upgrade(self, server, level, expected):
         with server.start().client() as client:
             self.check(client, level, expected)
-            self.assertEqual(int(status_of(client)["feature_level"]), level)
+            self.assertEqual(status_of(client)["feature_level"], FLOOR)
             raise_level(client)
             self.check(client, level, expected)
             client.call("SELECT", 1)

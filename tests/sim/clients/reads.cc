@@ -92,10 +92,7 @@ void Reads::check_lifetime(const Node& node, server::LocalReader& reader, const 
   command::Keyspace keys(reader.view(), reader.now(node.read_clock()), 0);
   const bool present = Lifetimes::exists(keys, *key);
   lifetimes.seen(node.id(), *key, present, read.asked);
-  // Below that level, the leader's time travels in a note of its own, which may be lost.
-  if (node.state().feature_level.load().has_time_in_reads()) {
-    lifetimes.agrees(node.id(), *key, present, read.asked, raft::Term(node.state().term.load()));
-  }
+  lifetimes.agrees(node.id(), *key, present, read.asked, raft::Term(node.state().term.load()));
   // It must not remain in the store either, where clients can't see it.
   if (Lifetimes::is_stored(reader.view(), *key)) lifetimes.seen(node.id(), *key, true, read.asked);
 }

@@ -90,9 +90,7 @@ void Connections::ask() {
 
 // A user's write is checked when it arrives, so it may be old by the time that it is sent.
 Write Connections::draw_write() {
-  if (!world_.one_in(20) || !node_.state().feature_level.load().has_users_versions()) {
-    return simulation_.writes().draw(node_);
-  }
+  if (!world_.one_in(20)) return simulation_.writes().draw(node_);
   users_.refresh(node_, reader_.view(), simulation_.mutation());
   reader_.finish_turn();
   std::optional<Task> task = simulation_.writes().accounts().draw_as_user(node_.id(), users_);
@@ -104,7 +102,6 @@ Write Connections::draw_write() {
 }
 
 void Connections::name_caller(const Write& write) {
-  if (!node_.state().feature_level.load().has_users_versions()) return;
   if (write.task == nullptr || write.task->caller.empty()) {
     return writes_.set_users_version(users_.users_version());
   }
@@ -194,8 +191,7 @@ bool Connections::run(Connection& connection, Request& request) {
 
 bool Connections::ride(Connection& connection, Request& request) {
   const bool write_follows = connection.input.size() > 1 && connection.input[1].write;
-  if (!write_follows || node_.state().refuses_writes() || writes_.congested() ||
-      !node_.state().feature_level.load().has_any_size()) {
+  if (!write_follows || node_.state().refuses_writes() || writes_.congested()) {
     return false;
   }
   begin(request);
@@ -245,7 +241,7 @@ bool Connections::run_write(Connection& connection, Request& request) {
     return true;
   }
   begin(request);
-  if (simulation_.hazards().scripts && node_.state().feature_level.load().has_work_limits()) {
+  if (simulation_.hazards().scripts) {
     writes_.set_work_limits(work_limits_at(node_.id()));
   }
   name_caller(*request.write);
@@ -264,11 +260,9 @@ bool Connections::run_write(Connection& connection, Request& request) {
 }
 
 bool Connections::is_too_early(const std::vector<Words>& commands) const {
+  if (!node_.state().feature_level.load().is_served()) return true;
   return std::ranges::any_of(commands, [this](const Words& command) {
     const std::vector<std::string_view> args(command.begin(), command.end());
-    // Like SELECT.
-    const bool other_database = command::is_qualified(args[0]);
-    if (other_database && !node_.state().feature_level.load().has_databases()) return true;
     return !replica::too_early(*simulation_.table().find(args), args, node_.state()).empty();
   });
 }

@@ -104,20 +104,8 @@ Time Network::delay(NodeId to) {
   return 20 + world_.random(delay_max_) + (slow == slow_.end() ? 0 : slow->second);
 }
 
-// True for messages that a member of an older version does not send or understand.
-bool Network::is_news_to(Node& from, NodeId to, peer::Message& message) {
-  const Node* receiver = simulation_.find(to);
-  const bool old_receiver = receiver != nullptr && receiver->options().old_version;
-  if (!from.options().old_version && !old_receiver) return false;
-  auto* envelope = std::get_if<raft::Envelope>(&message);
-  auto* reply = envelope == nullptr ? nullptr : std::get_if<raft::AppendReply>(&envelope->message);
-  if (reply != nullptr) reply->defends_ms = 0;
-  const auto* request = std::get_if<peer::Request>(&message);
-  return request != nullptr && request->id == 0;
-}
-
 void Network::send(Node& from, NodeId to, peer::Message message) {
-  if (!simulation_.machines().dials(from.id(), to) || is_news_to(from, to, message)) return;
+  if (!simulation_.machines().dials(from.id(), to)) return;
   ++messages_;
   if (const auto* batch = std::get_if<peer::ForwardedBatch>(&message)) {
     const command::BatchIdentity identity = *command::identity_of(batch->data);

@@ -56,7 +56,6 @@ class Network {
   bool lost(raft::NodeId from, raft::NodeId to);
   Time delay(raft::NodeId to);
   Time arrival(const Way& way);
-  bool is_news_to(Node& from, raft::NodeId to, peer::Message& message);
   void carry(const Way& way, peer::Message message);
   void deliver(raft::NodeId from, raft::NodeId to, const peer::Message& message);
   void transfer(Node& from, raft::NodeId to, const Image& image);

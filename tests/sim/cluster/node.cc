@@ -134,11 +134,7 @@ Monotonic Node::read_clock() const {
 void Node::start() {
   if (stages_ != nullptr || gone_) return;
   ++incarnation_;
-  // A node with a new version keeps it, because the cluster may already rely on it.
-  const bool may_be_old =
-      options_.old_version || (incarnation_ == 1 && !simulation_.machines().began_empty(id_));
   options_ = simulation_.draw_member_options(id_);
-  options_.old_version &= may_be_old;
   if (simulation_.has_wrong_clock(id_)) {
     const int64_t days = world_.chance(50) ? static_cast<int64_t>(world_.random(60)) - 30 : 0;
     clock_.set_wrong(days * kDay);

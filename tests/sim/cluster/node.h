@@ -62,8 +62,6 @@ class NodeClock final : public Clock {
 struct MemberOptions {
   raft::CoreOptions core;
   replica::RaftStageOptions stage;
-  // The node runs a version without notes and promises.
-  bool old_version = false;
   uint64_t catch_up_log_bytes = 0;
 };
 

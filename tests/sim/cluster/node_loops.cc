@@ -144,9 +144,6 @@ class NodeLoops::Links final : public server::PeerServices {
     simulation_.network().send(node_, to, std::move(message));
   }
   void send_later(raft::NodeId to, peer::Message message) override { send(to, std::move(message)); }
-  void broadcast(peer::Message message) override {
-    for (const raft::NodeId member : reached_members(server::Audience::kAll)) send(member, message);
-  }
 
   void set_users_required(bool) override {}
   void note_users_known() override {}
@@ -198,8 +195,9 @@ replica::ClientGateway& NodeLoops::gateway() {
 
 // Like Peers::peer_message.
 bool NodeLoops::from_peer(raft::NodeId from, const peer::Message& message) {
-  if (!server::LoopChannel::carries(message)) return false;
-  if (raft::find_member(*links_->members(), from) != nullptr) loops_->from_peer(from, message);
+  const auto* note = std::get_if<peer::LoopMessage>(&message);
+  if (note == nullptr) return false;
+  if (raft::find_member(*links_->members(), from) != nullptr) loops_->from_peer(from, *note);
   return true;
 }
 

@@ -54,11 +54,6 @@ client::Expected<NodeReport> NodeLink::report(const std::string& name, const Pro
                           std::to_string(progress.time)};
   if (damage_found != 0) request.push_back(std::to_string(damage_found));
   auto reply = remote_.call(request);
-  // Older nodes refuse the last word.
-  if (!reply && damage_found != 0 && reply.error().message.ends_with("syntax error")) {
-    request.pop_back();
-    reply = remote_.call(request);
-  }
   if (!reply) {
     client::Error error = std::move(reply.error());
     if (error.is_reply()) error.message = give_up(error.message).value().message;

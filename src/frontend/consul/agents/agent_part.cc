@@ -137,9 +137,6 @@ void AgentPart::heartbeat(Exchange& exchange) const {
     fields.reject("Node, ID and Address", fmt::format("at most {} bytes long", kNameBytesMax));
   }
   if (body.is_refused()) return;
-  if (!context_.backend.has_agents()) {
-    return exchange.refuse(503, "Agents need feature level 11; finish the upgrade of the cluster");
-  }
   const std::optional<std::string> name = free_name_for(registry_, claim);
   if (!name || (claim.insists && *name != claim.name)) {
     return exchange.refuse(409, fmt::format("Another machine has the node name {}; stop its agent, "

@@ -50,7 +50,7 @@ std::optional<Machine> Machines::find_remote(const std::string& host, bool regis
   for (const client::Record* each : named) machine.nodes.emplace_back(each->node);
   // A node under the address is used as long as it exists, because its checks would not move. Any
   // service can create that node, so it does not displace a named one.
-  const bool has_address = registry.node(host) != nullptr || !context_.backend.has_agents();
+  const bool has_address = registry.node(host) != nullptr;
   if (has_address) machine.nodes.push_back(host);
   if (named.empty() ? has_address : !registers) return machine;
 

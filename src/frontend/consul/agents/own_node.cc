@@ -33,7 +33,7 @@ bool OwnNode::applies() const {
 bool OwnNode::is_wanted() const {
   const Config::Consul& options = context_.config.consul;
   return !options.shared_agent && options.agent_name != options.node_name &&
-         context_.backend.has_agents() && !is_on_loopback(context_.backend.self().address);
+         !is_on_loopback(context_.backend.self().address);
 }
 
 Claim OwnNode::wanted() const {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "raft/configuration.h"
-#include "server/client/channel/old_forms.h"
 #include "server/peer_services.h"
 
 namespace kvorum::server {
@@ -22,50 +21,19 @@ LoopChannel::LoopChannel(const Member& self, Heard heard) : self_(self), heard_(
 }
 
 void LoopChannel::send(raft::NodeId to, Note note, bool later) {
-  if (takes_link(note.kind) && self_.level.load().has_loop_channel()) {
-    return mailbox_.post(Work{to, std::move(note)});
-  }
-  transmit(to, std::move(note), later);
+  if (takes_link(note.kind)) return mailbox_.post(Work{to, std::move(note)});
+  const bool bulk = note.kind == NoteKind::kMessages || note.body.size() > kOrderedNoteBytesMax;
+  peer::LoopMessage message{static_cast<uint8_t>(note.kind), bulk, std::move(note.body)};
+  later ? self_.peers.send_later(to, std::move(message)) : self_.peers.send(to, std::move(message));
 }
 
 void LoopChannel::broadcast(const Note& note) {
-  if (const FeatureLevel level = self_.level.load();
-      note.kind == NoteKind::kBundle && !level.has_loop_channel()) {
-    for (peer::Message& each : to_old_form(note, self_.id, level))
-      self_.peers.broadcast(std::move(each));
-    return;
-  }
   for (const raft::NodeId member : self_.peers.reached_members(Audience::kAll)) send(member, note);
 }
 
-void LoopChannel::transmit(raft::NodeId to, Note note, bool later) {
-  const auto pass = [&](peer::Message message) {
-    later ? self_.peers.send_later(to, std::move(message))
-          : self_.peers.send(to, std::move(message));
-  };
-  const FeatureLevel level = self_.level.load();
-  if (!level.has_loop_channel()) {
-    for (peer::Message& each : to_old_form(std::move(note), self_.id, level)) pass(std::move(each));
-    return;
-  }
-  const bool has_messages = note.kind == NoteKind::kMessages || note.kind == NoteKind::kBundle ||
-                            note.kind == NoteKind::kFlushed;
-  const bool bulk = has_messages || note.body.size() > kOrderedNoteBytesMax;
-  pass(peer::LoopMessage{static_cast<uint8_t>(note.kind), bulk, std::move(note.body)});
-}
-
-bool LoopChannel::carries(const peer::Message& message) {
-  return std::holds_alternative<peer::LoopMessage>(message) || is_old_form(message);
-}
-
-std::optional<Note> LoopChannel::open(peer::Message message) {
-  auto* const typed = std::get_if<peer::LoopMessage>(&message);
-  if (typed == nullptr) return from_old_form(std::move(message));
-  if (typed->kind >= kNoteKinds) return std::nullopt;
-  return Note{static_cast<NoteKind>(typed->kind), std::move(typed->body)};
-}
-
-void LoopChannel::receive(raft::NodeId from, Note note) {
+void LoopChannel::receive(raft::NodeId from, peer::LoopMessage message) {
+  Note note{static_cast<NoteKind>(message.kind), std::move(message.body)};
+  if (note.kind > NoteKind::kAnswer && note.kind != NoteKind::kReads) return;
   if (note.kind == NoteKind::kLink) return mailbox_.post(Work{from, std::move(note)});
   heard_(from, std::move(note));
 }
@@ -105,7 +73,6 @@ bool LoopChannel::drain() {
   return true;
 }
 
-// At any level, since a member that has not applied the newest one yet must answer packets too.
 // Small packets follow a large one on its connection. If they overtook it, the receiver would take
 // it for lost, and it would be sent again for each of them.
 void LoopChannel::send_packets(raft::NodeId to, Link& link, Monotonic now) {

@@ -4,14 +4,11 @@
 // whichever posts first also does the work.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "base/mailbox.h"
 #include "base/waker.h"
 #include "peer/messages.h"
@@ -27,7 +24,6 @@ class LoopChannel final : private Stage {
   struct Member {
     PeerServices& peers;
     const Clock& clock;
-    const std::atomic<FeatureLevel>& level;
     raft::NodeId id;
     uint64_t run = 0;  // see NodeIdentity
   };
@@ -40,11 +36,8 @@ class LoopChannel final : private Stage {
   // To the members that this node has links to.
   void broadcast(const Note& note);
 
-  // Whether a message of a peer is for the loops.
-  static bool carries(const peer::Message& message);
-  // Nothing if its kind is unknown.
-  static std::optional<Note> open(peer::Message message);
-  void receive(raft::NodeId from, Note note);
+  // Ignores the kinds of later versions.
+  void receive(raft::NodeId from, peer::LoopMessage message);
   // Call this regularly. Sends lost packets again.
   void look_after() { mailbox_.post(Work{}); }
 
@@ -64,7 +57,6 @@ class LoopChannel final : private Stage {
 
   bool drain() override;
   void send_packets(raft::NodeId to, Link& link, Monotonic now);
-  void transmit(raft::NodeId to, Note note, bool later);
   void work_on(raft::NodeId member, Note& note, Monotonic now);
 
   const Member self_;

@@ -22,15 +22,10 @@ enum class NoteKind : uint8_t {
   kMessages,   // a packet of the MessageMesh, whose links also order what they carry
   kQuestion,   // a survey. It is not sent again, because a late CLIENT KILL would do harm
   kAnswer,
-  // Only below kOneOrder.
-  kBundle,   // published messages
-  kFlushed,  // the answer to survey::kFlush, which must not overtake those
-  // Since feature level 11.
-  kReads,  // see command::KeyUses. It is not sent again
+  kReads = 8,  // see command::KeyUses. It is not sent again
 };
-inline constexpr size_t kNoteKinds = static_cast<size_t>(NoteKind::kReads) + 1;
 
-// A longer note takes the bulk connection, so below level 11 later notes may overtake it.
+// A longer note takes the bulk connection.
 inline constexpr size_t kOrderedNoteBytesMax = 64 << 10;
 
 struct Note {

@@ -35,7 +35,7 @@ command::SettingsReport ClusterSettings::make_report(storage::View& view) const 
                                  .registry_prefixes = node.registry_prefixes};
   report.imposes_users = report.source == command::UserSource::kRedis && !has_users_record(started);
   const bool is_held_back =
-      !view.applied_state().configuration->level.has_caches() ||
+      !view.applied_state().configuration->level.is_served() ||
       command::CacheRules::read(view).value_or(command::CacheRules()).held_back;
   if (is_held_back && !started.given.cache_policy) report.options.erase(setting::kPolicy);
   return report;
@@ -230,7 +230,7 @@ void ClusterSettings::show(std::vector<std::pair<std::string, std::string>>& opt
       refresh();
       shown = loop_.context.config();
       if (read_at_) store_settings(values_, *shown);
-      if (loop_.context.feature_level().has_shared_password() && read_at_) {
+      if (loop_.context.feature_level().is_served() && read_at_) {
         shown->server.requirepass =
             command::setting_in(values_, setting::kPassword);  // stays hidden
       }
@@ -270,14 +270,12 @@ Result<command::Settings> ClusterSettings::to_be_logged(const Session& session,
   if (!level.has_settings()) node.settings_progress.has_early_change.store(true);
   command::Settings logged;
   for (auto& [name, value] : wanted) {
-    const FeatureLevel needed = level_of_setting(name, value);
-    if (level.allows(needed)) {
+    if (level.has_settings() || name != setting::kVersioned) {
       logged[name] = std::move(value);
-    } else if (name != setting::kPassword && name != setting::kNotify &&
-               value != command::setting_in(shown, name)) {
+    } else if (value != command::setting_in(shown, name)) {
       return fail(
           "ERR {} needs feature level {}, and the cluster is at {}: upgrade every member first",
-          name, needed, level);
+          name, first_level_with(&FeatureLevel::has_settings), level);
     }
   }
   if (!logged.empty() && state.joining()) return fail("{}", replica::kStillJoining);

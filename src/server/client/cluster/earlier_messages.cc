@@ -44,14 +44,8 @@ void await_messages(ClusterParts& loop, const Session& session) {
     loop.scheduler.wake(*waiting, Awaited::kMessages);
   };
   MessageExchange& exchange = loop.context.loops.messages();
-  if (!loop.context.node.state.has_peers.load()) {
-    exchange.post_in_order(loop.context.number, arrived);
-  } else if (exchange.orders()) {
-    exchange.post_flush(loop.context.number, false, arrived);
-  } else {
-    loop.cluster.surveys().ask_others({survey::kFlush},
-                                      [arrived](const SurveyWords&) { arrived(); });
-  }
+  if (exchange.orders()) return exchange.post_flush(loop.context.number, false, arrived);
+  exchange.post_in_order(loop.context.number, arrived);
 }
 
 }  // namespace

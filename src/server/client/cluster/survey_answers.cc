@@ -121,9 +121,6 @@ void answer_survey(ClusterParts& loop, const SurveyWords& question, SurveyDone d
   if (question.empty()) return done({});
   const std::string_view name = question[0];
   if (name == survey::kRun) return done({std::to_string(loop.context.node.identity.run)});
-  if (name == survey::kPassword && !loop.context.config().server.requirepass.empty()) {
-    return done({std::to_string(loop.context.node.identity.node.value())});
-  }
   if (name == survey::kApplied || name == survey::kOptionSet) {
     return answer_when_applied(loop, question, std::move(done));
   }

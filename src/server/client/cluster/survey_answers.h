@@ -27,9 +27,6 @@ inline constexpr const char* kKill = "kill";                // filter -> id*
 inline constexpr const char* kUnblock = "unblock";          // id error -> id?
 inline constexpr const char* kRedirect = "redirect";        // id relay -> (node slot)?
 inline constexpr const char* kRun = "run";                  // -> NodeIdentity::run
-inline constexpr const char* kPassword = "password";        // -> node?, if it has `requirepass`
-// -> nothing, behind all messages that the member has published (NoteKind::kFlushed)
-inline constexpr const char* kFlush = "flush";
 // index -> nothing, once that entry has taken effect. kOptionSet says that it was a CONFIG SET.
 inline constexpr const char* kApplied = "applied";
 inline constexpr const char* kOptionSet = "option";

@@ -27,13 +27,11 @@ void pass_survey_note(Loops& loops, bool running, raft::NodeId from, const Note&
   if (parts.size() != 3) return;
   SurveyWords words = unpack_words(parts[2]);
   if (note.kind == NoteKind::kQuestion) {
-    const NoteKind kind =
-        words == SurveyWords{survey::kFlush} ? NoteKind::kFlushed : NoteKind::kAnswer;
-    auto answer = [&loops, from, kind, asker = parts[0],
-                   number = parts[1]](const SurveyWords& found) {
-      loops.channel().send(from, {kind, pack_words({asker, number, pack_words(found)})});
+    auto answer = [&loops, from, asker = parts[0], number = parts[1]](const SurveyWords& found) {
+      loops.channel().send(from,
+                           {NoteKind::kAnswer, pack_words({asker, number, pack_words(found)})});
     };
-    if (!running || kind == NoteKind::kFlushed) return answer({});
+    if (!running) return answer({});
     return loops.post_to<ClusterParts>(0,
                                        [answer, question = std::move(words)](ClusterParts& loop) {
                                          answer_survey(loop, question, answer);
@@ -42,23 +40,18 @@ void pass_survey_note(Loops& loops, bool running, raft::NodeId from, const Note&
   const std::optional<uint32_t> asker = parse_number<uint32_t>(parts[0]);
   const std::optional<uint64_t> number = parse_number<uint64_t>(parts[1]);
   if (!running || !asker || *asker >= loops.size() || !number) return;
-  auto take = [from, asker, number, found = std::move(words)](ClusterParts& loop) {
-    if (loop.context.number == *asker) loop.cluster.surveys().answered(from, *number, found);
-  };
-  // Messages go to all loops, and only the same way keeps their order.
-  if (note.kind == NoteKind::kFlushed) return loops.post_to_each<ClusterParts>(std::move(take));
-  loops.post_to<ClusterParts>(*asker, std::move(take));
+  loops.post_to<ClusterParts>(*asker, [from, number, found = std::move(words)](ClusterParts& loop) {
+    loop.cluster.surveys().answered(from, *number, found);
+  });
 }
 
 Surveys::Surveys(ClusterParts& loop) : loop_(loop), next_number_(loop.context.node.identity.run) {}
 
 void Surveys::ask_others(const SurveyWords& question, SurveyDone done) {
-  if (!loop_.context.node.state.feature_level.load().has_one_server()) return done({});
+  if (loop_.context.node.state.joining()) return done({});  // the members would not answer
   const uint64_t number = next_number_++;
   Open& survey = open_[number] = {{}, {}, loop_.context.now() + kSurveyTimeout, std::move(done)};
-  // Every subscription waits for these two.
-  const bool hurries =
-      !question.empty() && (question[0] == survey::kFlush || question[0] == survey::kApplied);
+  const bool hurries = !question.empty() && question[0] == survey::kApplied;  // subscriptions wait
   for (const raft::NodeId member :
        loop_.context.node.peers.reached_members(hurries ? Audience::kNear : Audience::kAll)) {
     if (silent_.contains(member)) continue;

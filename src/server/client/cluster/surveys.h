@@ -19,7 +19,7 @@
 
 namespace kvorum::server {
 
-// Passes NoteKind::kQuestion, kAnswer or kFlushed on to its loop. Any thread. A node whose loops do
+// Passes NoteKind::kQuestion or kAnswer on to its loop. Any thread. A node whose loops do
 // not run yet gives an empty answer.
 void pass_survey_note(Loops& loops, bool running, raft::NodeId from, const Note& note);
 

@@ -102,9 +102,8 @@ void Dispatch::apply_settings(Session& session) {
 void Dispatch::begin_commands() {
   answers_.forget_lap();
   writes_.set_reply_bytes_max(pending_bytes_max_of(context_.config()));
-  const FeatureLevel level = context_.feature_level();
-  writes_.set_value_bytes_max(write_limits_of(context_.config(), level).value_bytes);
-  if (level.has_work_limits()) writes_.set_work_limits(work_limits_of(context_.config(), level));
+  writes_.set_value_bytes_max(context_.config().storage.max_value_bytes);
+  writes_.set_work_limits(work_limits_of(context_.config(), context_.feature_level()));
   settings_.declare();
 }
 

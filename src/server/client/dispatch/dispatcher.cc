@@ -177,8 +177,6 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (serves_data && needs_current_users(session, call)) {
     return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
   }
-  if (!session.account->permissions.empty()) error = users_.level_refusal(session, *call.spec);
-  if (!error.empty()) return answers_.refuse(session, call, error);
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
   if (logs_in(call) || users_.logs_in_by_setting(session, *call.spec, args)) {
@@ -317,11 +315,8 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
     return true;
   }
   if (!logs_in(call)) {
-    const bool for_leader = call.spec->rules.needs == command::Needs::kLeader;
-    const bool doubts = session.login.provisional ||
-                        (for_leader ? users_.are_checked_only_here() : users_.may_be_outdated());
-    if (!doubts || queues(session, call)) return false;
-    return for_leader || call.is(Role::kExec) || is_write(*call.spec) ||
+    if (!session.login.provisional || queues(session, call)) return false;
+    return call.spec->rules.needs == command::Needs::kLeader || call.is(Role::kExec) || is_write(*call.spec) ||
            call.is(Role::kChangesUsers) || sets_setting(*call.spec, call.args);
   }
   if (call.is(Role::kAuth) && call.args.size() == 2) {

@@ -120,10 +120,8 @@ void ScriptCommands::send_long(Session& session, const Call& call,
                                const command::ScriptTrace& tried) {
   size_t bytes = 0;
   for (std::string_view arg : call.args) bytes += arg.size() + sizeof(uint32_t);
-  const std::string_view too_long =
-      length_refusal(bytes, context_.config(), node_.state.feature_level.load());
-  if (!too_long.empty() || !disk_admits_script(node_.state, tried, call)) {
-    answers_.refuse(session, call, too_long.empty() ? kNoSpace : too_long);
+  if (bytes > kWriteBytesMax || !disk_admits_script(node_.state, tried, call)) {
+    answers_.refuse(session, call, bytes > kWriteBytesMax ? kTooLongToWrite : kNoSpace);
     return;
   }
   writes_.send_now(session, call);

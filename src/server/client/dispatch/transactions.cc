@@ -6,14 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "command/brief.h"
 #include "command/executable.h"
 #include "command/parse.h"
 #include "server/client/auditing.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/disk_admission.h"
-#include "server/client/select.h"
+#include "server/command_limits.h"
 #include "server/client/transaction_reads.h"
 #include "server/client/users.h"
 #include "server/client/waiting/blocked_writes.h"
@@ -96,12 +95,6 @@ void Transactions::watch(ClientContext& client, command::Args keys) {
 
 // The watched keys are part of EXEC's log entry, so their size is limited.
 std::string Transactions::watch_refusal(const Session& session, command::Args keys) const {
-  constexpr size_t kEarlyKeysMax = 10'000;
-  if (!context_.feature_level().has_any_size() &&
-      session.watched.size() + keys.size() > kEarlyKeysMax) {
-    return fmt::format("ERR below feature level {}, a client can watch at most {} keys", kAnySize,
-                       kEarlyKeysMax);
-  }
   size_t bytes = session.watched.bytes();
   for (std::string_view key : keys) {
     if (command::shown_key(key).size() > limits().key_bytes_max)
@@ -145,14 +138,8 @@ std::string Transactions::add_to_queue(Session& session, const Call& call, bool 
   }
   if (call.is(command::Role::kSelect)) {
     const std::optional<int64_t> selected = command::parse_integer(call.args[1]);
-    std::string refusal =
-        select_refusal(context_.config(), context_.node.state, selected.value_or(-1));
-    if (refusal.empty()) {
+    if (is_database(context_.config(), selected.value_or(-1)))
       transaction.database = static_cast<uint32_t>(*selected);
-    } else if (refusal != command::errors::kNoDatabase) {
-      // The next commands are queued for one database, so it must be certain now which one it is.
-      return refusal;
-    }
   }
   transaction.bytes += bytes;
   transaction.commands.push_back({call.spec, {call.args.begin(), call.args.end()}});
@@ -168,13 +155,12 @@ bool Transactions::has_room(Session& session) {
   }
   if (!transaction.handled) {
     const bool whole = short_reads_.inspect([&](command::Keyspace& keys) {
-      transaction.handled = handled_by(keys, transaction.commands, limits().value_bytes_max,
-                                       reply_bytes_max(context_.config()));
+      transaction.handled = handled_by(keys, transaction.commands, reply_bytes_max(context_.config()));
     });
     // The executor enforces the limits as well.
     if (!whole) transaction.handled = HandledByTransaction{};
   }
-  return transaction.handled->too_much || batcher_.has_room_for(transaction.handled->bytes);
+  return batcher_.has_room_for(transaction.handled->bytes);
 }
 
 // Why a transaction that writes cannot be sent; empty if it can.
@@ -186,18 +172,11 @@ std::string Transactions::send_refusal(const Session& session) const {
                    denies_oom)) {
     return "NOSPACE the disk is full";
   }
-  const std::string_view too_long =
-      length_refusal(session.transaction.bytes + session.watched.bytes(), context_.config(),
-                     context_.feature_level());
-  if (!too_long.empty()) return std::string(too_long);
-  if (session.transaction.handled->returned > reply_bytes_max(context_.config())) {
-    return std::string(kReturnsTooMuch);
-  }
-  if (!session.transaction.handled->too_much) return {};
-  return fmt::format(
-      "it would read or change more than {} bytes of values, or take too long, while all other "
-      "writes wait: do less at once, or read without writing",
-      early_handled_bytes_max(limits().value_bytes_max));
+  if (session.transaction.bytes + session.watched.bytes() > kWriteBytesMax)
+    return std::string(kTooLongToWrite);
+  const bool returns_too_much =
+      session.transaction.handled->returned > reply_bytes_max(context_.config());
+  return returns_too_much ? std::string(kReturnsTooMuch) : std::string();
 }
 
 void Transactions::execute(ClientContext& client) {
@@ -228,7 +207,7 @@ void Transactions::log_early_messages(std::vector<QueuedCommand>& commands) {
   const auto publishes = [](const QueuedCommand& queued) {
     return has_flag(*queued.spec, command::kFlagPublishes);
   };
-  if (!context_.feature_level().has_logged_messages() || std::ranges::none_of(commands, publishes))
+  if (std::ranges::none_of(commands, publishes))
     return;
   const auto subscribing = std::ranges::find_if(
       commands, [](const QueuedCommand& queued) { return changes_subscriptions(*queued.spec); });
@@ -277,7 +256,7 @@ bool Transactions::is_sent_at_once(const Session& session) {
     const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     return pipelining_.overtakes_message(session, {queued.spec, args});
   };
-  return context_.feature_level().has_any_size() && std::ranges::any_of(commands, changes_data) &&
+  return std::ranges::any_of(commands, changes_data) &&
          !is_barrier(commands) && std::ranges::none_of(commands, overtakes);
 }
 

@@ -21,9 +21,7 @@ Verdict WriteCommands::run(Session& session, const Call& call, std::optional<uin
   }
   const FeatureLevel level = context_.feature_level();
   const uint64_t bytes = session.input.command_end - session.input.next;
-  if (const std::string_view why = length_refusal(bytes, context_.config(), level); !why.empty()) {
-    return answers_.refuse(session, call, why);
-  }
+  if (bytes > kWriteBytesMax) return answers_.refuse(session, call, kTooLongToWrite);
   error_.clear();
   resp::ReplyWriter error(error_, session.protocol);
   if (!command::admissible(*call.spec, call.args, context_.limits(level).arguments(), error)) {

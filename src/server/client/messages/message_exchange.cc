@@ -30,15 +30,13 @@ MessageExchange::MessageExchange(NodeServices& node, Loops& loops, Waker& waker,
 // Any thread
 
 bool MessageExchange::orders() const {
-  return node_.state.has_peers.load(std::memory_order_relaxed) &&
-         node_.state.feature_level.load(std::memory_order_relaxed).has_one_order();
+  return node_.state.has_peers.load(std::memory_order_relaxed);
 }
 
 void MessageExchange::post_bundle(std::string messages, std::shared_ptr<Publication> publication,
                                   bool ordered) {
   publication->missing.store(loops_.size() + (ordered ? 1 : 0));
   if (ordered) return mailbox_.post(OwnBundle{std::move(messages), std::move(publication)});
-  if (node_.state.has_peers.load()) loops_.channel().broadcast({NoteKind::kBundle, messages});
   post_delivery({{}, std::move(messages)}, std::move(publication));
 }
 
@@ -50,12 +48,10 @@ void MessageExchange::post_topic(std::string topic, bool added) {
   mailbox_.post(Topic{std::move(topic), added});
 }
 
-void MessageExchange::post_from_peer(raft::NodeId from, Note note) {
-  const Monotonic now = node_.clock.monotonic();
-  if (note.kind == NoteKind::kBundle)
-    return post_delivery({{}, std::move(note.body), now}, nullptr);
-  const size_t bytes = sizeof(Input) + note.body.size();
-  static_cast<void>(mailbox_.try_post(Packet{from, std::move(note.body), now}, bytes));
+void MessageExchange::post_packet(raft::NodeId from, std::string packet) {
+  const size_t bytes = sizeof(Input) + packet.size();
+  static_cast<void>(
+      mailbox_.try_post(Packet{from, std::move(packet), node_.clock.monotonic()}, bytes));
 }
 
 void MessageExchange::post_in_order(uint32_t loop, std::function<void()> task) {
@@ -118,11 +114,8 @@ void MessageExchange::count_down(Publication& publication) {
 // Loop 0
 
 bool MessageExchange::try_forward(const ChannelMessage& message, bool ordered) {
-  if (forwarded_.size() + broadcast_.size() >= kFullBundleBytes) finish_turn();
-  if (!ordered) {
-    if (node_.state.has_peers.load(std::memory_order_relaxed)) append_message(broadcast_, message);
-    return true;
-  }
+  if (forwarded_.size() >= kFullBundleBytes) finish_turn();
+  if (!ordered) return true;
   const bool may_overtake_script =
       applied_index_.load() < node_.state.commit_index.load() || script_messages_.load() > 0;
   if (!clear_ || may_overtake_script || leads_term_ != node_.state.leads_term.load()) return false;
@@ -131,8 +124,6 @@ bool MessageExchange::try_forward(const ChannelMessage& message, bool ordered) {
 }
 
 void MessageExchange::finish_turn() {
-  if (!broadcast_.empty())
-    loops_.channel().broadcast({NoteKind::kBundle, std::exchange(broadcast_, {})});
   if (!forwarded_.empty()) step(false);
 }
 

@@ -1,6 +1,6 @@
 // MessageExchange: connects a node's MessageMesh to the network, the applier and the client loops.
-// It runs on loop 0, and other threads post to it. A single node, and a cluster below kOneOrder,
-// use no mesh: their messages go straight to the loops.
+// It runs on loop 0, and other threads post to it. A single node uses no mesh: its messages go
+// straight to the loops.
 #pragma once
 
 #include <atomic>
@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "base/mailbox.h"
-#include "server/client/channel/note.h"
 #include "server/client/messages/message_mesh.h"
 
 namespace kvorum::server {
@@ -41,8 +40,7 @@ class MessageExchange final : public Stage {
   // See MessageMesh. `done` runs on `loop`, behind the messages.
   void post_flush(uint32_t loop, bool everyone, std::function<void()> done);
   void post_topic(std::string topic, bool added);
-  // For NoteKind::kMessages and NoteKind::kBundle.
-  void post_from_peer(raft::NodeId from, Note note);
+  void post_packet(raft::NodeId from, std::string packet);
   // Runs `task` on a loop, behind the deliveries so far.
   void post_in_order(uint32_t loop, std::function<void()> task);
   // For the applier. It reports an index after the messages up to that entry.
@@ -111,7 +109,6 @@ class MessageExchange final : public Stage {
   bool clear_ = false;       // see MessageMesh::is_clear()
   uint64_t leads_term_ = 0;  // as the mesh has last observed it
   std::string forwarded_;
-  std::string broadcast_;  // the same below kOneOrder
   std::deque<std::shared_ptr<Publication>> undelivered_;
   std::deque<std::shared_ptr<Publication>> unspread_;
   std::deque<Flush> flushes_;

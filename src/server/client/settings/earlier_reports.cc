@@ -44,10 +44,7 @@ void add_users_command(const NodeServices& node, storage::View& view, LoggedComm
                : users_after_earlier_edits(node, view).value_or(acl::StoredUsers());
   std::vector<std::string> words{"users", is_first ? "INITIAL" : "REPLACE"};
   for (const auto& [name, user] : users) words.push_back(user);
-  const std::vector<std::string_view> args(words.begin(), words.end());
-  if (!users.empty() && level.allows(level_of(*node.table.find(args), args))) {
-    commands.push_back(std::move(words));
-  }
+  if (!users.empty()) commands.push_back(std::move(words));
 }
 
 void add_password_command(const NodeServices& node, storage::View& view,
@@ -102,18 +99,18 @@ LoggedCommands earlier_commands(const NodeServices& node, storage::View& view, b
   if (node.settings_progress.reported.load() < report_form_of(level)) {
     add_users_command(node, view, commands);
     const std::string secrets = settings_of(node.settings.started())[setting::kSecret];
-    if (level.has_secret_prefixes() && !level.has_settings() && !secrets.empty()) {
+    if (!level.has_settings() && !secrets.empty()) {
       add_secrets_command("ADD", secrets, commands);
     }
   }
-  if (level.has_caches()) add_cache_command(node, view, joins, wanted, commands);
+  add_cache_command(node, view, joins, wanted, commands);
   if (wanted.contains(setting::kSecret)) {
     add_secrets_command("SET", command::setting_in(wanted, setting::kSecret), commands);
   }
   if (const auto letters = wanted.find(setting::kNotify); letters != wanted.end()) {
     commands.push_back({"shareoption", letters->first, letters->second});
   }
-  if (level.has_shared_password()) add_password_command(node, view, wanted, commands);
+  add_password_command(node, view, wanted, commands);
   return commands;
 }
 
@@ -126,15 +123,6 @@ bool has_earlier_start(const NodeServices& node, storage::View& view) {
 bool has_users_record(const Config& config) {
   std::error_code error;
   return std::filesystem::exists(users_record_path(config), error);
-}
-
-FeatureLevel level_of_setting(std::string_view name, std::string_view value) {
-  if (name == setting::kVersioned) return first_level_with(&FeatureLevel::has_settings);
-  if (name != setting::kNotify) return kCaches;
-  // A member that does not know a letter would turn all of its notifications off.
-  const bool is_later =
-      NotifyFlags::parse(value).value_or(NotifyFlags()).has(NotifyFlags::kOfRedis8);
-  return is_later ? first_level_with(&FeatureLevel::has_later_options) : kOneServer;
 }
 
 std::optional<acl::StoredUsers> users_after_earlier_edits(const NodeServices& node,

@@ -20,8 +20,6 @@ LoggedCommands earlier_commands(const NodeServices& node, storage::View& view, b
                                 const command::Settings& wanted);
 // Whether the state has the node's options from a start at an earlier level.
 bool has_earlier_start(const NodeServices& node, storage::View& view);
-// The level that a CONFIG SET of this value needs.
-FeatureLevel level_of_setting(std::string_view name, std::string_view value);
 
 // A single node in place of Redis has a record of the users in its options.
 bool has_users_record(const Config& config);

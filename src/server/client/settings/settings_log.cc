@@ -40,7 +40,7 @@ void SettingsLog::look_after(const command::Settings& values, storage::View& vie
   next_look_ = loop_.now() + kCacheLookPeriod;
   const command::Caches caches = command::Caches::read(view);
   const bool is_held_back = loop_.node.settings.started().cache.policy != EvictionPolicy::kNone &&
-                            (caches.rules.held_back || !loop_.feature_level().has_caches());
+                            caches.rules.held_back;
   if (!told_) tell_differences(view, is_held_back);
   if (options != told_) log_info("{}", describe_eviction(options));
   told_ = options;
@@ -88,10 +88,9 @@ void SettingsLog::warn_of_caches(const command::Caches& caches, bool is_held_bac
     log_warning(
         "maxmemory-policy {0} evicts nothing, because these data are from a version that never "
         "evicted. If their keys may be evicted, turn it on with 'CONFIG SET maxmemory-policy {0} "
-        "maxmemory {1}', or restart with '--cache.policy {0}'{2}",
+        "maxmemory {1}', or restart with '--cache.policy {0}'",
         policy_name(loop_.node.settings.started().cache.policy),
-        loop_.node.settings.started().cache.max_bytes,
-        loop_.feature_level().has_caches() ? "" : ". All members must be upgraded first");
+        loop_.node.settings.started().cache.max_bytes);
   }
   for (const command::CachePool& pool : caches.pools()) {
     if (!pool.is_full() || loop_.now() < next_alarm_) continue;

@@ -80,13 +80,9 @@ bool found_nothing(std::string_view reply) {
 
 // Why a client cannot wait with so many arguments; empty if it can.
 std::string keys_refusal(size_t count, const LoopContext& loop) {
-  constexpr size_t kEarlyKeysMax = 10'000;
+  constexpr size_t kKeysAlwaysAllowed = 10'000;
   constexpr size_t kAwaitedKeyBytes = 256;
-  if (count <= kEarlyKeysMax) return {};
-  if (!loop.feature_level().has_any_size()) {
-    return fmt::format("ERR below feature level {}, a client can wait for at most {} keys",
-                       kAnySize, kEarlyKeysMax);
-  }
+  if (count <= kKeysAlwaysAllowed) return {};
   if (count * kAwaitedKeyBytes <= pending_bytes_max_of(loop.config())) return {};
   return "ERR waiting for so many keys would take more than server.max_pending_bytes";
 }
@@ -357,10 +353,8 @@ void BlockedWrites::finish_turn() {
   serve_ready();
   const bool able = !stopped_ && stalled_ticks_ < WaiterExchange::kSilentTicksMax;
   for (std::string& note : exchange_.take_notes(applied, able)) {
-    const replica::NodeState& state = loop_.node.state;
-    if (state.has_peers.load() && state.feature_level.load().has_one_order()) {
+    if (loop_.node.state.has_peers.load())
       loop_.loops.channel().broadcast({NoteKind::kWaiters, note});
-    }
     for (uint32_t other = 0; other < loop_.loops.size(); ++other) {
       if (other == loop_.number) continue;
       loop_.loops.post_to<BlockedWrites>(other,
