@@ -324,7 +324,7 @@ services:
 
   # Which keys under services.prefix count as instances. With all, every key that holds an address,
   # a host, a URL or JSON with a host counts. With auto, nested settings such as web/config/database
-  # are left out. With plain, only named instances with an address or host:port count.
+  # are left out.
   #instances: auto
 
   # Milliseconds that services get to renew their registrations after the cluster was unavailable. 0

@@ -91,11 +91,10 @@ void add_clients(Rows& rows) {
        "Milliseconds that a command may wait for a leader and for its commit before it fails with "
        "an error. The execution time of a large write does not count. Reads of very many elements "
        "wait in a queue, and this timeout also limits that wait."});
-  rows.push_back(
-      {"server.max_command_bytes", "client-query-buffer-limit", "", kAtRunTime,
-       bytes(FIELD(server.max_command_bytes), kMiB, kGiB),
-       "Maximum size of a command with all its arguments. A longer command closes the "
-       "connection."});
+  rows.push_back({"server.max_command_bytes", "client-query-buffer-limit", "", kAtRunTime,
+                  bytes(FIELD(server.max_command_bytes), kMiB, kGiB),
+                  "Maximum size of a command with all its arguments. A longer command closes the "
+                  "connection."});
   rows.push_back({"server.max_bulk_bytes", "proto-max-bulk-len", "", kAtRunTime,
                   bytes(FIELD(server.max_bulk_bytes), kMiB, kGiB),
                   "Maximum size of one argument of a command."});
@@ -264,10 +263,9 @@ void add_storage(Rows& rows) {
        "than 512 MiB. The memory is what the machine, its container and ulimit allow."});
   rows.push_back({"storage.max_key_bytes", "storage.max_key_bytes", "", kAtStart,
                   bytes(FIELD(storage.max_key_bytes), 1, kMiB), "Maximum size of a key."});
-  rows.push_back(
-      {"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,
-       bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2),
-       "Maximum size of a string, or of one element of a collection."});
+  rows.push_back({"storage.max_value_bytes", "storage.max_value_bytes", "", kAtStart,
+                  bytes(FIELD(storage.max_value_bytes), 1, kGiB / 2),
+                  "Maximum size of a string, or of one element of a collection."});
   rows.push_back(
       {"storage.max_bulk_rows", "storage.max_bulk_rows", "", kAtRunTime,
        number(FIELD(storage.max_bulk_rows), 0, kTiB),

@@ -9,12 +9,10 @@ void add_services(Rows& rows) {
       "count too.");
   add("services.instances",
       choice(FIELD(services.instances), {{"auto", static_cast<int64_t>(InstanceRule::kAuto)},
-                                         {"plain", static_cast<int64_t>(InstanceRule::kPlain)},
                                          {"all", static_cast<int64_t>(InstanceRule::kAll)}}),
       "Which keys under services.prefix count as instances. With all, every key that holds an "
       "address, a host, a URL or JSON with a host counts. With auto, nested settings such as "
-      "web/config/database are left out. With plain, only named instances with an address or "
-      "host:port count.");
+      "web/config/database are left out.");
   add("services.grace_ms", number(FIELD(services.grace_ms), 0, 3'600'000),
       "Milliseconds that services get to renew their registrations after the cluster was "
       "unavailable. 0 lets registrations expire like other keys.");

@@ -7,8 +7,7 @@
 namespace kvorum {
 
 enum class InstanceRule : uint8_t {
-  kPlain,  // only a named instance under the exact prefix, with an address or host:port
-  kAuto,   // every notation, except in a nested key that looks like a setting
+  kAuto,  // every notation, except in a nested key that looks like a setting
   kAll,
 };
 

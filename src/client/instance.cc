@@ -184,8 +184,8 @@ Result<Endpoint> parse_endpoint(std::string_view value) {
   return endpoint;
 }
 
-std::vector<std::string> registry_prefixes(const std::string& prefix, InstanceRule rule) {
-  if (rule == InstanceRule::kPlain || prefix.empty() || prefix.starts_with('/')) return {prefix};
+std::vector<std::string> registry_prefixes(const std::string& prefix) {
+  if (prefix.empty() || prefix.starts_with('/')) return {prefix};
   return {prefix, "/" + prefix};
 }
 
@@ -199,18 +199,15 @@ Result<InstanceName> InstanceName::of(std::string_view path, std::string_view fi
   return InstanceName{path.substr(0, slash), rest.empty() ? field : rest};
 }
 
-Status check_instance(InstanceRule rule, std::string_view path, std::string_view field,
-                      std::string_view value, const Endpoint& endpoint) {
-  const bool is_plain = is_plain_value(value, endpoint);
-  if (rule == InstanceRule::kAuto && !is_plain && is_nested_setting(path, endpoint)) {
+Status check_instance(InstanceRule rule, std::string_view path, std::string_view value,
+                      const Endpoint& endpoint) {
+  if (rule == InstanceRule::kAuto && !is_plain_value(value, endpoint) &&
+      is_nested_setting(path, endpoint)) {
     return fail(
         "looks like a setting of its service; if it is an instance, write it as host:port or set "
         "services.instances to all");
   }
-  if (rule != InstanceRule::kPlain) return ok();
-  const Result<InstanceName> name = InstanceName::of(path, field);
-  if (is_plain && name && !name->instance.empty()) return ok();
-  return fail("needs a name, and an address or host:port, because services.instances is plain");
+  return ok();
 }
 
 bool is_index(std::string_view path) {

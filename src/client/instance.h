@@ -33,9 +33,8 @@ struct Endpoint {
 // The error continues a sentence about the value, and does not repeat it.
 Result<Endpoint> parse_endpoint(std::string_view value);
 
-// The configured prefix and, unless the rule is kPlain, the same with a leading slash.
-std::vector<std::string> registry_prefixes(const std::string& prefix,
-                                           InstanceRule rule = InstanceRule::kAuto);
+// The configured prefix, and the same with a leading slash.
+std::vector<std::string> registry_prefixes(const std::string& prefix);
 
 struct InstanceName {
   // `path` is a key without the prefix. `field` is empty for a string.
@@ -47,8 +46,8 @@ struct InstanceName {
 
 // Fails if the rule leaves out this key, whose value parse_endpoint() has read as `endpoint`. The
 // error continues a sentence about the key.
-Status check_instance(InstanceRule rule, std::string_view path, std::string_view field,
-                      std::string_view value, const Endpoint& endpoint);
+Status check_instance(InstanceRule rule, std::string_view path, std::string_view value,
+                      const Endpoint& endpoint);
 
 // Whether the key without its prefix is bookkeeping such as `_index`. If its value has no port, it
 // is neither an instance nor a mistake.

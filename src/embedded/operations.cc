@@ -5,9 +5,9 @@
 #include <variant>
 
 #include "client/error.h"
+#include "command/parse.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/read_rules.h"
-#include "command/parse.h"
 #include "server/command_limits.h"
 #include "server/topology/topology.h"
 #include "state/database.h"

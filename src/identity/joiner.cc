@@ -165,8 +165,8 @@ void Joiner::correct_configuration(const raft::Member& entry) {
   } else if (entry.site != self.site) {
     announce(replica::NameSite{self.id, self.site},
              fmt::format("this node is at the site '{}'", self.site));
-  } else if (context_.configuration().lineage.empty() &&
-             !lineage.ancestors.empty() && context_.is_established()) {
+  } else if (context_.configuration().lineage.empty() && !lineage.ancestors.empty() &&
+             context_.is_established()) {
     // The cluster was made at a lower feature level.
     announce(replica::NameLineage{lineage.text()},
              fmt::format("it descends from cluster {}", lineage.ancestors.back()));

@@ -43,7 +43,7 @@ struct QuestionError {
     // The node has refused the question itself.
     kUnknownQuestion,
     kEmpty,
-    kRemoved,      // "add" named a node that was removed
+    kRemoved,  // "add" named a node that was removed
     kRefused,
   };
   Kind kind = Kind::kUnavailable;

@@ -24,8 +24,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.disk_stall = std::chrono::milliseconds(config.raft.disk_stall_ms);
   options.check_interval = std::chrono::seconds(config.raft.check_interval_s);
   options.grace = std::chrono::milliseconds(config.services.grace_ms);
-  options.grace_prefixes =
-      client::registry_prefixes(config.services.prefix, config.services.instances);
+  options.grace_prefixes = client::registry_prefixes(config.services.prefix);
   // Without a prefix, registrations cannot be told from other keys.
   std::erase(options.grace_prefixes, "");
   options.grace_prefixes.push_back(config.consul.prefix + "lease/");
@@ -33,8 +32,7 @@ replica::RaftStageOptions stage_options(const Config& config) {
 }
 
 std::vector<std::string> registry_prefixes_of(const Config& config) {
-  std::vector<std::string> prefixes =
-      client::registry_prefixes(config.services.prefix, config.services.instances);
+  std::vector<std::string> prefixes = client::registry_prefixes(config.services.prefix);
   std::vector<std::string> served;
   if (config.consul.port != 0 || config.dns.port != 0) served = prefixes;
   if (config.consul.port != 0) served.push_back(config.consul.prefix);

@@ -42,6 +42,7 @@ struct Answer {
   std::string text;  // the answer, or a complete error text
 };
 
-using Message = std::variant<raft::Envelope, ForwardedBatch, BatchRefused, Request, Answer, LoopMessage>;
+using Message =
+    std::variant<raft::Envelope, ForwardedBatch, BatchRefused, Request, Answer, LoopMessage>;
 
 }  // namespace kvorum::peer

@@ -25,13 +25,12 @@ inline command::ArgumentLimits argument_limits(const Config& config, FeatureLeve
 inline command::WorkLimits work_limits_of(const Config& config, FeatureLevel level) {
   const uint64_t returned_bytes =
       std::max<uint64_t>(pending_bytes_max_of(config), 64 << 20) / 2 * 3;
-  return {
-      .bulk_rows_max = config.storage.max_bulk_rows,
-      .script_steps_max = config.scripts.max_steps,
-      .script_bytes_max = script_bytes_max_of(config),
-      .key_bytes_max = config.storage.max_key_bytes,
-      .databases = config.server.databases,
-      .returned_bytes_max = level.has_bounded_pops() ? returned_bytes : 0};
+  return {.bulk_rows_max = config.storage.max_bulk_rows,
+          .script_steps_max = config.scripts.max_steps,
+          .script_bytes_max = script_bytes_max_of(config),
+          .key_bytes_max = config.storage.max_key_bytes,
+          .databases = config.server.databases,
+          .returned_bytes_max = level.has_bounded_pops() ? returned_bytes : 0};
 }
 
 // These and the size of a reply, kept for a thread that needs them for each command.

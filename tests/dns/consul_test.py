@@ -212,11 +212,6 @@ class Sharing(BothPorts):
             for node in others:
                 node.resume()
 
-    def test_a_set_is_served_under_the_plain_rule(self):
-        self.start("--services.instances", "plain")
-        self.client.call("SADD", "services/web", "192.0.2.1:80")
-        self.expect(f"web.{DOMAIN}", ["192.0.2.1"])
-
     def check_consul_port(self):
         self.agent.wait_ready("/v1/catalog/services")
         self.register("n1", "192.0.2.1", Service="db")

@@ -130,12 +130,12 @@ class Spellings(WithHttp):
 
 
 class DefaultInstances(WithHttp):
-    served = ("plain", "auto")
+    served = ("auto",)
     # By the strictest value of services.instances that serves them.
     keys = (
-        ("plain", "services/web/a", "%s:80"),
-        ("plain", "services/web/config/b", "%s:80"),
-        ("plain", "services/web/c", "%s:0"),
+        ("auto", "services/web/a", "%s:80"),
+        ("auto", "services/web/config/b", "%s:80"),
+        ("auto", "services/web/c", "%s:0"),
         ("auto", "services/web", "%s:80"),
         ("auto", "/services/web/d", "%s:80"),
         ("auto", "services/web/primary", "postgres://%s:80/shop"),
@@ -164,17 +164,7 @@ class DefaultInstances(WithHttp):
 
 class AllInstances(DefaultInstances):
     flags = [*OneNode.flags, "--services.instances", "all"]
-    served = ("plain", "auto", "all")
-
-
-class PlainInstances(DefaultInstances):
-    flags = [*OneNode.flags, "--services.instances", "plain"]
-    served = ("plain",)
-
-    def test_a_host_name_has_only_an_srv_record(self):
-        self.write("SET", "services/db/a", f"pg.{ZONE}:5432")
-        self.expect(f"_db._tcp.{DOMAIN}", "SRV", [f"1 1 5432 pg.{ZONE}."])
-        self.expect(f"db.{DOMAIN}", "A", "NXDOMAIN")
+    served = ("auto", "all")
 
 
 class OtherPrefix(WithHttp):

@@ -264,8 +264,7 @@ TEST(Codec, TakesTheMessageOfAMemberThatDoesNotKnowTheLevelForANoteThatNobodyHea
 TEST(Codec, EstimatesWhatAMessageTakes) {
   const std::string data = pattern(1'000'000);
   for (const Message& message : std::vector<Message>{
-           ForwardedBatch{data}, Request{1, {data, data}},
-           Answer{1, true, data},
+           ForwardedBatch{data}, Request{1, {data, data}}, Answer{1, true, data},
            envelope(1, 2, raft::AppendRequest{{}, {}, {make_entry(1, 1, data)}, 0}),
            envelope(1, 2, raft::TimeoutNow{}), BatchRefused{}}) {
     const size_t bytes = encode(message).size();

@@ -31,7 +31,7 @@ RegistrationKey registration_key(const std::string& prefix, const std::string& n
     return {prefix + name,
             endpoint->host + " is an address to listen on; give one that clients can reach"};
   }
-  const Status served = client::check_instance(InstanceRule::kAuto, path, {}, value, *endpoint);
+  const Status served = client::check_instance(InstanceRule::kAuto, path, value, *endpoint);
   return {fmt::format("{}{}/{}", used_prefix, parts->service,
                       parts->instance.empty() ? client::default_instance_name(*endpoint)
                                               : std::string(parts->instance)),

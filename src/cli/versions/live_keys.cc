@@ -101,10 +101,8 @@ Expected<LiveKeys> LiveKeys::read(client::Remote& client, const std::string& pre
   if (read) read = read_option(client, "consul.prefix", consul_prefix);
   LiveKeys live;
   live.layout_ = {services_prefix, InstanceRule::kAuto, "kvorum"};
-  if (instances == "plain") live.layout_.rule = InstanceRule::kPlain;
   if (instances == "all") live.layout_.rule = InstanceRule::kAll;
-  const std::vector<std::string> registries =
-      client::registry_prefixes(services_prefix, live.layout_.rule);
+  const std::vector<std::string> registries = client::registry_prefixes(services_prefix);
   const auto is_affected = [&](const std::string& each) { return prefixes_overlap(each, prefix); };
   if (read && std::ranges::any_of(registries, is_affected)) {
     live.registries_ = registries;

@@ -86,7 +86,7 @@ bool read_instance(const RegistryLayout& layout, const Record::Source& source, R
   if (source.holder == Record::Holder::kMember && !name->instance.empty()) return false;
   const bool has_address = endpoint->port != 0 || endpoint->kind != Endpoint::Kind::kName;
   if (!has_address && is_index(path)) return false;
-  if (!check_instance(layout.rule, path, record.element(), record.value, *endpoint)) return false;
+  if (!check_instance(layout.rule, path, record.value, *endpoint)) return false;
   record.service = name->service;
   // The instance's name alone would not be unique on the node.
   record.id = std::string_view(record.place).substr(record.prefix_bytes);

@@ -58,7 +58,7 @@ std::string_view RegistryNode::address() const {
 }
 
 Registry::Registry(RegistryLayout layout)
-    : layout_(std::move(layout)), prefixes_(registry_prefixes(layout_.prefix, layout_.rule)) {
+    : layout_(std::move(layout)), prefixes_(registry_prefixes(layout_.prefix)) {
   clear();
 }
 

@@ -68,16 +68,13 @@ Result<std::vector<Record>> records_of(const Settings& settings, const client::I
   const bool is_host = address.type == kHostAlias;
   const std::string& target = is_host ? address.data : plain.empty() ? literal : plain;
   const Record port = port_record(hints, record.port, target);
-  if (!is_host || settings.layout.rule != InstanceRule::kPlain) {
-    add(names->addresses, address, Rank::kOwn);
-    add(plain, address, Rank::kOwn);
-    // The key of an agent's instance also names its node, but its clients know only its id.
-    const bool has_id = record.is_of_agent && client::is_plain_name(record.id);
-    if (!is_plain) add(has_id ? below(record.id) : literal, address, Rank::kOwn);
-  }
+  add(names->addresses, address, Rank::kOwn);
+  add(plain, address, Rank::kOwn);
+  // The key of an agent's instance also names its node, but its clients know only its id.
+  const bool has_id = record.is_of_agent && client::is_plain_name(record.id);
+  if (!is_plain) add(has_id ? below(record.id) : literal, address, Rank::kOwn);
   add(names->ports, port, Rank::kOwn);
-  if (settings.layout.rule != InstanceRule::kPlain)
-    add(names->addresses, port, Rank::kBesideAddresses);
+  add(names->addresses, port, Rank::kBesideAddresses);
   for (const std::string_view tag : record.tags) {
     // Programs also keep settings in tags, such as traefik.enable=true.
     if (!client::is_plain_name(tag)) continue;
@@ -139,7 +136,7 @@ ParsedRecords parse_instance(const Settings& settings, const client::Change& cha
   const std::string field = change.item.second.value_or("");
   const Status why = client::InstanceName::of(path, field).and_then([&](const auto&) {
     return endpoint.and_then([&](const Endpoint& where) {
-      return client::check_instance(settings.layout.rule, path, field, source.value, where);
+      return client::check_instance(settings.layout.rule, path, source.value, where);
     });
   });
   return {{}, why ? "is not an instance" : why.error().message};

@@ -87,8 +87,7 @@ Result<Settings> Settings::from(const Config& config) {
   Settings settings;
   settings.options = config.dns;
   settings.options.cache_bytes = dns_bytes_of(config);
-  settings.service_prefixes =
-      client::registry_prefixes(config.services.prefix, config.services.instances);
+  settings.service_prefixes = client::registry_prefixes(config.services.prefix);
   settings.layout = {config.services.prefix, config.services.instances, config.consul.node_name,
                      config.server.port};
   settings.domain = wire_name(config.dns.domain);

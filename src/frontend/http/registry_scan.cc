@@ -95,7 +95,7 @@ void RegistryScan::add_key(std::string_view path, const client::Entry& key) {
   if (service != only_service_.value_or(service)) return;
   if (key.type == "string") return add_value({key.key, std::nullopt}, key.value.text, false);
   const bool is_hash = key.type == "hash";
-  const bool is_set = key.type == "set" && reader_.model().layout().rule != InstanceRule::kPlain;
+  const bool is_set = key.type == "set";
   const bool has_instances = (is_hash || is_set) && path.size() <= service.size() + 1;
   if (!has_instances) return;
   if (key.value.is_null() && !client::is_index(path)) return leave_out(service);

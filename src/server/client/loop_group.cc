@@ -34,8 +34,7 @@ ClientLoop& LoopGroup::add(NodeServices& node, net::LoopDriver* driver) {
   if (number > 0) return loop;
   node_ = &node;
   channel_ = std::make_unique<LoopChannel>(
-      LoopChannel::Member{node.peers, node.clock, node.identity.node,
-                          node.identity.run},
+      LoopChannel::Member{node.peers, node.clock, node.identity.node, node.identity.run},
       [this](raft::NodeId from, Note note) { heard(from, std::move(note)); });
   messages_ =
       std::make_unique<MessageExchange>(node, *this, loop.events().waker(), loop.subscribers());

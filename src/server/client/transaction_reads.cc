@@ -43,9 +43,7 @@ HandledByTransaction handled_by(command::Keyspace& keys, std::span<const QueuedC
       returned += load.returned;
     } else if (read != nullptr && tries_reads) {
       text.clear();
-      resp::ReplyWriter reply(
-          text, resp::Protocol::kResp2,
-          kTriedReplyBytesMax);
+      resp::ReplyWriter reply(text, resp::Protocol::kResp2, kTriedReplyBytesMax);
       command::run_read(*read, keys, args, reply);
       tries_reads = !reply.incomplete();
       answered += text.size();

@@ -287,8 +287,7 @@ bool Users::knows_the_cluster() const {
 }
 
 bool Users::are_outdated() const {
-  return loop_.node.state.users.leaders_version.load(std::memory_order_relaxed) >
-         users_version_;
+  return loop_.node.state.users.leaders_version.load(std::memory_order_relaxed) > users_version_;
 }
 
 void Users::admit(Session& session) {

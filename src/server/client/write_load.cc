@@ -12,8 +12,7 @@ namespace {
 bool has_load(const command::CommandSpec& spec, command::Args args) {
   const auto& write = std::get<command::Write>(spec.handler);
   if (write.returns != nullptr) return true;
-  if (write.handles == nullptr || command::edits_string(spec))
-    return false;
+  if (write.handles == nullptr || command::edits_string(spec)) return false;
   return write.handles(args).has_value();
 }
 

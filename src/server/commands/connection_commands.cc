@@ -8,8 +8,8 @@
 #include "server/client/client_context.h"
 #include "server/client/client_loop.h"
 #include "server/client/hello.h"
-#include "server/command_limits.h"
 #include "server/client/text.h"
+#include "server/command_limits.h"
 #include "server/commands/command_rows.h"
 #include "server/session/authentication.h"
 

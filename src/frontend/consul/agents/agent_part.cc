@@ -218,9 +218,6 @@ void AgentPart::publish(Exchange& exchange) const {
   if (value != nullptr && !(value->is_object() && value->contains("host"))) {
     fields.reject("Value", "an instance");
   }
-  if (layout_.rule == InstanceRule::kPlain) {
-    body.error = "Registrations are stored as JSON; set services.instances to auto or all";
-  }
   if (body.is_refused()) return;
   const std::string key = layout_.instance_key(names[0], names[1], names[2]);
   registry::Edit edit(registry_);

@@ -51,9 +51,6 @@ Draft& Update::draft_of(const Record& record) {
 // An id that returns with another name replaces its earlier key.
 Draft& Update::put_service(const ServiceDefinition& service, std::string_view node,
                            std::string_view host, const Record* moved) {
-  if (config_.services.instances == InstanceRule::kPlain) {
-    refuse(400, "Registrations are stored as JSON; set services.instances to auto or all");
-  }
   const std::string key = layout_.instance_key(service.name, service.id, node);
   if (moved != nullptr) edit_.remove(*moved);
   for (const Record* record : replaceable(registry_.node(node), &Node::instances, service.id)) {

@@ -71,9 +71,8 @@ void SubscriberReports::count(const Subscription& subscription, bool added,
 
 bool SubscriberReports::can_write() const {
   const replica::NodeState& state = loop_.node.state;
-  return !state.joining() && state.leader_id.load() != 0 &&
-         !state.refuses_writes() && !state.loading.active() &&
-         !(failed_ && loop_.request_time() < began_ + kReportTimeout);
+  return !state.joining() && state.leader_id.load() != 0 && !state.refuses_writes() &&
+         !state.loading.active() && !(failed_ && loop_.request_time() < began_ + kReportTimeout);
 }
 
 bool SubscriberReports::overdue() const {

@@ -316,8 +316,9 @@ bool Dispatcher::needs_current_users(const Session& session, const Call& call) c
   }
   if (!logs_in(call)) {
     if (!session.login.provisional || queues(session, call)) return false;
-    return call.spec->rules.needs == command::Needs::kLeader || call.is(Role::kExec) || is_write(*call.spec) ||
-           call.is(Role::kChangesUsers) || sets_setting(*call.spec, call.args);
+    return call.spec->rules.needs == command::Needs::kLeader || call.is(Role::kExec) ||
+           is_write(*call.spec) || call.is(Role::kChangesUsers) ||
+           sets_setting(*call.spec, call.args);
   }
   if (call.is(Role::kAuth) && call.args.size() == 2) {
     return can_learn_of_users(session) &&

@@ -26,8 +26,8 @@ bool DryRuns::applies_to(const Session& session, const Call& call) const {
   const replica::NodeState& state = context_.node.state;
   return state.alone.load() && !batcher_.has_open_outcome() && !session.running &&
          !state.notifies_misses.load(std::memory_order_relaxed) &&
-         call.args.size() <= kDryRunArgumentsMax &&
-         has_flag(*call.spec, command::kFlagWrite) && command::is_brief(*call.spec, call.args);
+         call.args.size() <= kDryRunArgumentsMax && has_flag(*call.spec, command::kFlagWrite) &&
+         command::is_brief(*call.spec, call.args);
 }
 
 // Judges by the revisions that the last writes have made. That needs no view, and views would keep

@@ -92,8 +92,7 @@ uint64_t Pipelining::stored_bytes(std::string_view key) {
 bool Pipelining::batches_work(const Session& session) const {
   const replica::NodeState& state = context_.node.state;
   return session.pipeline.alone_at != session.input.command_end && !session.login.provisional &&
-         state.leader_id.load() != 0 &&
-         !state.refuses_writes() && !batcher_.congested();
+         state.leader_id.load() != 0 && !state.refuses_writes() && !batcher_.congested();
 }
 
 bool Pipelining::holds_up_write(Session& session) {
@@ -201,8 +200,7 @@ bool Pipelining::chains(Session& session, const Call& call) {
   const bool can_go_back = session.watched.empty() && !session.watched.refused &&
                            session.reply_mode == ReplyMode::kOn &&
                            context_.node.monitors.load(std::memory_order_relaxed) == 0;
-  if (!can_go_back || !batches_work(session))
-    return false;
+  if (!can_go_back || !batches_work(session)) return false;
   const bool follows_writes = session.requests.in_batch() > 0;
   if (!(follows_writes || write_follows(session)) || !timeout_of(*call.spec, call.args))
     return false;

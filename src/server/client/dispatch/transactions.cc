@@ -12,12 +12,12 @@
 #include "server/client/auditing.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/disk_admission.h"
-#include "server/command_limits.h"
 #include "server/client/transaction_reads.h"
 #include "server/client/users.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/write_load.h"
 #include "server/client_memory.h"
+#include "server/command_limits.h"
 #include "server/session/authentication.h"
 #include "state/database.h"
 
@@ -155,7 +155,8 @@ bool Transactions::has_room(Session& session) {
   }
   if (!transaction.handled) {
     const bool whole = short_reads_.inspect([&](command::Keyspace& keys) {
-      transaction.handled = handled_by(keys, transaction.commands, reply_bytes_max(context_.config()));
+      transaction.handled =
+          handled_by(keys, transaction.commands, reply_bytes_max(context_.config()));
     });
     // The executor enforces the limits as well.
     if (!whole) transaction.handled = HandledByTransaction{};
@@ -207,8 +208,7 @@ void Transactions::log_early_messages(std::vector<QueuedCommand>& commands) {
   const auto publishes = [](const QueuedCommand& queued) {
     return has_flag(*queued.spec, command::kFlagPublishes);
   };
-  if (std::ranges::none_of(commands, publishes))
-    return;
+  if (std::ranges::none_of(commands, publishes)) return;
   const auto subscribing = std::ranges::find_if(
       commands, [](const QueuedCommand& queued) { return changes_subscriptions(*queued.spec); });
   bool script_follows = false;
@@ -256,8 +256,8 @@ bool Transactions::is_sent_at_once(const Session& session) {
     const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     return pipelining_.overtakes_message(session, {queued.spec, args});
   };
-  return std::ranges::any_of(commands, changes_data) &&
-         !is_barrier(commands) && std::ranges::none_of(commands, overtakes);
+  return std::ranges::any_of(commands, changes_data) && !is_barrier(commands) &&
+         std::ranges::none_of(commands, overtakes);
 }
 
 void Transactions::send(Session& session, RunningTransaction running, uint64_t handled_bytes) {

@@ -39,8 +39,8 @@ void SettingsLog::look_after(const command::Settings& values, storage::View& vie
   if (options == told_ && loop_.now() < next_look_) return;
   next_look_ = loop_.now() + kCacheLookPeriod;
   const command::Caches caches = command::Caches::read(view);
-  const bool is_held_back = loop_.node.settings.started().cache.policy != EvictionPolicy::kNone &&
-                            caches.rules.held_back;
+  const bool is_held_back =
+      loop_.node.settings.started().cache.policy != EvictionPolicy::kNone && caches.rules.held_back;
   if (!told_) tell_differences(view, is_held_back);
   if (options != told_) log_info("{}", describe_eviction(options));
   told_ = options;
