@@ -8,6 +8,7 @@
 #include "base/feature_level.h"
 #include "peer/messages.h"
 #include "raft/core.h"
+#include "replica/note.h"
 
 namespace kvorum::replica {
 
@@ -16,6 +17,7 @@ class PeerGateway {
   virtual ~PeerGateway() = default;
   // The message may be lost, duplicated, or overtaken by others.
   virtual void send(raft::NodeId to, peer::Message message) = 0;
+  void tell(raft::NodeId to, Note note) { send(to, peer::Request{0, std::move(note)}); }
   // The feature level of the newest configuration. Called before members_changed().
   virtual void level_is(FeatureLevel /*level*/) {}
   // The members to which this node needs links, itself included. Called whenever they have changed.

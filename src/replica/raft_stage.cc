@@ -31,9 +31,7 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
       ticks_(options_, clock.monotonic()),
       large_(core_, ticks_, state, peers),
       time_(core_, clock, state.cluster_time,
-            [this](raft::NodeId to, std::vector<std::string> note) {
-              peers_.send(to, peer::Request{0, std::move(note)});
-            }),
+            [this](raft::NodeId to, Note note) { peers_.tell(to, std::move(note)); }),
       divergence_(core_, ticks_, state, peers),
       administration_(
           core_,
@@ -258,12 +256,12 @@ void RaftStage::handle(Checked& message) {
   const bool leads = core_.role() == raft::Role::kLeader;
   if (message.is_busy) {
     if (leads) return administration_.reported(core_.leader(), busy_report(message.index));
-    return peers_.send(core_.leader(), peer::Request{0, busy_report(message.index)});
+    return peers_.tell(core_.leader(), busy_report(message.index));
   }
   if (leads) {
     return administration_.checked_here(message.index, message.hash, std::move(message.next));
   }
-  peers_.send(core_.leader(), peer::Request{0, check_report(message.index, message.hash)});
+  peers_.tell(core_.leader(), check_report(message.index, message.hash));
 }
 
 void RaftStage::handle(Receiving&) {
@@ -323,14 +321,19 @@ void RaftStage::from_peer(raft::NodeId from, peer::Request& request) {
                         ticks_.after(options_.change_timeout), answer, users_version);
 }
 
-// Handles one-way notes. Notes from later versions are ignored.
-void RaftStage::heard_note(raft::NodeId from, const std::vector<std::string>& note) {
-  if (is_incarnation_note(note)) return incarnations_.check_note(note);
-  if (time_.heard(from, note) || large_.heard(from, note) || polls_.heard(from, note)) return;
-  if (disk_handover_.heard(from, note, clock_.monotonic()) || store_checks_.heard(from, note))
-    return;
-  if (lack_of_room_.heard(from, note) || lost_entries_.heard(from, note)) return;
-  if (space_.heard(from, note) || users_.heard(note) || tail_.heard(note)) return;
+// Each part reads its own notes.
+void RaftStage::heard_note(raft::NodeId from, const Note& note) {
+  if (is_incarnation_note(note)) incarnations_.check_note(note);
+  time_.heard(from, note);
+  large_.heard(from, note);
+  polls_.heard(from, note);
+  disk_handover_.heard(from, note, clock_.monotonic());
+  store_checks_.heard(from, note);
+  lack_of_room_.heard(from, note);
+  lost_entries_.heard(from, note);
+  space_.heard(from, note);
+  users_.heard(note);
+  tail_.heard(note);
   divergence_.heard(from, note);
   administration_.reported(from, note);
 }

@@ -193,7 +193,7 @@ class RaftStage final : public Stage {
   static void from_peer(raft::NodeId /*from*/, peer::LoopMessage& /*message*/) {}
   void from_peer(raft::NodeId from, peer::Request& request);
   void from_peer(raft::NodeId from, peer::Answer& answer);
-  void heard_note(raft::NodeId from, const std::vector<std::string>& note);
+  void heard_note(raft::NodeId from, const Note& note);
   bool can_execute(const peer::Message& message) const;
 
   void set_options();

@@ -29,10 +29,10 @@ class ClusterTimeTest : public testing::Test {
     member.clock.set_wall_ms(kTrueTime + passed_ + static_cast<UnixMillis>(wrong_by_ms));
     member.time = std::make_unique<ClusterTime>(
         cluster_.core(id), member.clock, member.published,
-        [this, id](raft::NodeId to, const ClusterTime::Words& note) {
+        [this, id](raft::NodeId to, const Note& note) {
           auto found = members_.find(to.value());
           if (found == members_.end() || found->second.time == nullptr) return;
-          EXPECT_TRUE(found->second.time->heard(raft::NodeId(id), note));
+          found->second.time->heard(raft::NodeId(id), note);
         });
   }
   void elect(uint64_t id) {

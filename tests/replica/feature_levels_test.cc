@@ -31,10 +31,9 @@ struct FeatureLevelsTest : testing::Test {
   }
 
   raft::Configuration configuration;
-  std::vector<std::pair<raft::NodeId, FeatureLevels::Note>> notes;
-  FeatureLevels levels{kThisNode, [this](raft::NodeId to, FeatureLevels::Note note) {
-                         notes.emplace_back(to, std::move(note));
-                       }};
+  std::vector<std::pair<raft::NodeId, Note>> notes;
+  FeatureLevels levels{
+      kThisNode, [this](raft::NodeId to, Note note) { notes.emplace_back(to, std::move(note)); }};
   const std::string all = fmt::to_string(kFeatureLevelMax);
 };
 

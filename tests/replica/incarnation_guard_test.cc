@@ -12,7 +12,7 @@ struct RecordedIntroduction final : NoPeers {
   void send(raft::NodeId, peer::Message message) override {
     note = std::get<peer::Request>(message).words;
   }
-  IncarnationNote note;
+  Note note;
 };
 
 // A data folder that was copied during the member's last run has the right incarnation. Only the

@@ -19,8 +19,7 @@ void learn(KnownIncarnations& known, const KnownIncarnations& node) {
 }
 
 // Returns why a member at `term`, whose log ends at `last`, must end because of `note`.
-std::string answer(KnownIncarnations& known, const IncarnationNote& note, uint64_t term,
-                   uint64_t last) {
+std::string answer(KnownIncarnations& known, const Note& note, uint64_t term, uint64_t last) {
   return known.why_end(note, raft::Term(term), raft::Index(last));
 }
 
@@ -51,7 +50,7 @@ TEST(KnownIncarnations, AFolderFromBeforeARunThatOthersHeardOfIsOld) {
 
 TEST(KnownIncarnations, AFolderWithoutWhatItAcknowledgedIsOld) {
   const KnownIncarnations leader(kOtherNode, {7, 0});
-  const IncarnationNote note = leader.note_for(kSelf, raft::Term(3), raft::Index(5));
+  const Note note = leader.note_for(kSelf, raft::Term(3), raft::Index(5));
   KnownIncarnations known(kSelf, {20, 10});
   EXPECT_NE(answer(known, note, 3, 4), "");
   EXPECT_EQ(answer(known, note, 3, 5), "");

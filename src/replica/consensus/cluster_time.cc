@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/parse_number.h"
 #include "raft/quorum.h"
 
 namespace kvorum::replica {
 
 namespace {
+
+constexpr NoteType<UnixMillis> kTimeNote{"time"};
+constexpr NoteType<UnixMillis> kClockNote{"clock"};
 
 constexpr Monotonic kTellTimeEvery = std::chrono::seconds(1);
 // A new leader waits for these notes, and one may be lost. So they are repeated soon at first, then
@@ -93,25 +95,22 @@ void ClusterTime::tell_others() {
       if (member.id != core_.leader()) tell(member.id);
     }
   } else if (core_.leader() != raft::kNoNode) {
-    tell_(core_.leader(), {"clock", std::to_string(own_wall_us() / 1000)});
+    tell_(core_.leader(), kClockNote(static_cast<UnixMillis>(own_wall_us() / 1000)));
   }
 }
 
 void ClusterTime::tell(raft::NodeId member) {
-  if (known_) tell_(member, {"time", std::to_string(now())});
+  if (known_) tell_(member, kTimeNote(now()));
 }
 
-bool ClusterTime::heard(raft::NodeId from, const Words& note) {
-  if (note.size() != 2 || (note[0] != "time" && note[0] != "clock")) return false;
-  uint64_t ms = 0;
-  if (!parse_number(note[1], ms) || ms > kLatest) return true;
-  if (note[0] == "clock") {
-    wall_offsets_us_[from] = static_cast<int64_t>(ms) * 1000 - to_us(clock_.monotonic());
-    if (!known_ && core_.role() == raft::Role::kLeader) lead();
-  } else if (from == core_.leader()) {
-    follow(ms);
-  }
-  return true;
+void ClusterTime::heard(raft::NodeId from, const Note& note) {
+  if (const auto time = kTimeNote.read(note); time && from == core_.leader())
+    follow(std::get<0>(*time));
+  const auto clock = kClockNote.read(note);
+  if (!clock || std::get<0>(*clock) > kLatest) return;
+  wall_offsets_us_[from] =
+      static_cast<int64_t>(std::get<0>(*clock)) * 1000 - to_us(clock_.monotonic());
+  if (!known_ && core_.role() == raft::Role::kLeader) lead();
 }
 
 // A note may be late, so it only proves that at least this much time has passed. If it shows

@@ -14,15 +14,15 @@
 #include "base/clock.h"
 #include "peer/messages.h"
 #include "raft/core.h"
+#include "replica/note.h"
 #include "replica/published_time.h"
 
 namespace kvorum::replica {
 
 class ClusterTime {
  public:
-  using Words = std::vector<std::string>;
   // Sends a one-way note to another member.
-  using Tell = std::function<void(raft::NodeId to, Words note)>;
+  using Tell = std::function<void(raft::NodeId to, Note note)>;
 
   ClusterTime(const raft::Core& core, const Clock& clock, PublishedTime& published, Tell tell);
 
@@ -39,10 +39,9 @@ class ClusterTime {
   void tell(raft::NodeId member);
   // For the others: the leader has sent its time.
   void follow(UnixMillis leaders_time);
-  // Handles a note from another member. Returns false if it is not about time.
   //   note = "time" <cluster time in ms>     from the leader
   //        | "clock" <wall clock in ms>      to the leader
-  bool heard(raft::NodeId from, const Words& note);
+  void heard(raft::NodeId from, const Note& note);
 
  private:
   void tell_others();

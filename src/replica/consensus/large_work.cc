@@ -12,7 +12,7 @@ namespace kvorum::replica {
 
 namespace {
 
-constexpr std::string_view kBusyNote = "busy";
+constexpr NoteType<> kBusyNote{"busy"};
 constexpr std::chrono::milliseconds kBusyNotePeriod{250};
 // How long a note, or a piece of a message, shows that the work goes on.
 constexpr std::chrono::milliseconds kBusyFor{750};
@@ -57,13 +57,12 @@ void LargeWork::persisted(raft::WriteToken token) {
 }
 
 // Nobody waits for a learner.
-bool LargeWork::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 1 || note[0] != kBusyNote) return false;
+void LargeWork::heard(raft::NodeId from, const Note& note) {
+  if (!kBusyNote.read(note)) return;
   const bool leads = core_.role() == raft::Role::kLeader;
   if (leads ? raft::is_voter(core_.configuration(), from) : from == core_.leader()) {
     heard_until_tick_ = ticks_.after(kBusyFor);
   }
-  return true;
 }
 
 void LargeWork::tick() {
@@ -116,7 +115,7 @@ void LargeWork::tell() {
   const bool leads = core_.role() == raft::Role::kLeader;
   for (const raft::Member& member : core_.configuration().members) {
     if (member.id == self_ || (!leads && member.id != core_.leader())) continue;
-    peers_.send(member.id, peer::Request{0, {std::string(kBusyNote)}});
+    peers_.tell(member.id, kBusyNote());
   }
 }
 

@@ -27,8 +27,7 @@ class LargeWork {
   void receiving();
   void logging(const raft::PersistRequest& request);
   void persisted(raft::WriteToken token);
-  // False if the note is about something else.
-  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
   // Call this before anything that looks at a timeout.
   void tick();
 

@@ -7,15 +7,14 @@
 #include <string_view>
 #include <utility>
 
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
 
 namespace {
 
-constexpr std::string_view kPollNote = "poll";
-constexpr std::string_view kVisibleNote = "visible";
+constexpr NoteType<std::string, raft::Index> kPollNote{"poll"};
+constexpr NoteType<std::string, raft::Index> kVisibleNote{"visible"};
 // Ordinary entries are applied sooner.
 constexpr std::chrono::milliseconds kUnpolledWait{20};
 constexpr std::chrono::milliseconds kPollTimeout{500};
@@ -71,26 +70,22 @@ void ReadPolls::begin() {
                .reads = std::exchange(reads_, {}),
                .silent = {},
                .visible = {}};
-  const std::string configuration = std::to_string(core_.configuration_index().value());
   for (const raft::Member& member : core_.configuration().members) {
     poll_->silent.push_back(member.id);
     if (member.id == self_) continue;
-    peers_.send(member.id, peer::Request{0, {std::string(kPollNote), poll_->name, configuration}});
+    peers_.tell(member.id, kPollNote(poll_->name, core_.configuration_index()));
   }
   answered(self_, visible(core_.configuration_index()));
 }
 
-bool ReadPolls::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 3 || (note[0] != kPollNote && note[0] != kVisibleNote)) return false;
-  uint64_t index = 0;
-  if (!parse_number(note[2], index)) return true;
-  if (note[0] == kPollNote) {
-    const std::string answer = std::to_string(visible(raft::Index(index)).value());
-    peers_.send(from, peer::Request{0, {std::string(kVisibleNote), note[1], answer}});
-  } else if (poll_ && note[1] == poll_->name) {
-    answered(from, raft::Index(index));
+void ReadPolls::heard(raft::NodeId from, const Note& note) {
+  if (const auto poll = kPollNote.read(note)) {
+    const auto& [name, configuration] = *poll;
+    peers_.tell(from, kVisibleNote(name, visible(configuration)));
+  } else if (const auto answer = kVisibleNote.read(note)) {
+    const auto& [name, index] = *answer;
+    if (poll_ && name == poll_->name) answered(from, index);
   }
-  return true;
 }
 
 // Visible indexes only grow, so another poll would not help the reads that still have to wait.

@@ -28,8 +28,7 @@ class ReadPolls {
   void granted(uint32_t loop, uint64_t context, raft::Index index);
   // Call this after each round of messages.
   void advance();
-  // False if the note is about something else.
-  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
 
  private:
   struct Read {

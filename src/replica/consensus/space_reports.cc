@@ -4,7 +4,6 @@
 #include <chrono>
 #include <functional>
 
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 #include "state/work_limits.h"
 
@@ -13,7 +12,7 @@ namespace {
 
 using command::SpaceBudget;
 
-constexpr std::string_view kAboutRoom = "disk-room";
+constexpr NoteType<std::optional<uint64_t>, uint64_t, uint64_t> kRoomNote{"disk-room"};
 // A note may be lost, so it is repeated, and stays valid for longer.
 constexpr std::chrono::milliseconds kReportRoomEvery{1000};
 constexpr std::chrono::milliseconds kRoomReportValidFor{5000};
@@ -52,16 +51,15 @@ bool differs_much(SpaceBudget one, SpaceBudget other, uint64_t used) {
   return is_far(one.room(), other.room()) || is_far(one.room_with_spare(), other.room_with_spare());
 }
 
-bool SpaceReports::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 4 || note[0] != kAboutRoom) return false;
-  const auto number = [](const std::string& word) {
-    return std::min(parse_number<uint64_t>(word).value_or(0), command::kNoLimit);
-  };
-  const SpaceBudget budget{.limit = number(note[1]), .spare = number(note[2])};
-  reports_[from] = {.budget = note[1].empty() ? std::nullopt : std::optional(budget),
-                    .lacking = number(note[3]),
+void SpaceReports::heard(raft::NodeId from, const Note& note) {
+  const auto room = kRoomNote.read(note);
+  if (!room) return;
+  const auto [limit, spare, lacking] = *room;
+  const auto capped = [](uint64_t bytes) { return std::min(bytes, command::kNoLimit); };
+  const SpaceBudget budget{.limit = capped(limit.value_or(0)), .spare = capped(spare)};
+  reports_[from] = {.budget = limit ? std::optional(budget) : std::nullopt,
+                    .lacking = capped(lacking),
                     .valid_until_tick = ticks_.after(kRoomReportValidFor)};
-  return true;
 }
 
 void SpaceReports::leader_changed() {
@@ -102,10 +100,8 @@ void SpaceReports::tick() {
   if (!news && ticks_.now() < repeat_tick_) return;
   told_ = report;
   repeat_tick_ = ticks_.after(kReportRoomEvery);
-  peers_.send(leader,
-              peer::Request{0,
-                            {std::string(kAboutRoom), report ? std::to_string(report->limit) : "",
-                             std::to_string(report ? report->spare : 0), std::to_string(lacking)}});
+  peers_.tell(leader, kRoomNote(report ? std::optional(report->limit) : std::nullopt,
+                                report ? report->spare : 0, lacking));
 }
 
 // During a change of voters, the budget follows the new ones. The logged budget stays right while

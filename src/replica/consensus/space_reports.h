@@ -34,7 +34,7 @@ class SpaceReports {
   //   note = "disk-room" limit spare lacking
   // The limit is empty if the voter has applied nothing since its start, as while it has no room
   // for a snapshot.
-  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
   void leader_changed();
   void tick();
 

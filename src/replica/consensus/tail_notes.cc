@@ -2,23 +2,20 @@
 
 #include <string_view>
 
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
 
 namespace {
 
-constexpr std::string_view kAboutTail = "everywhere";
+constexpr NoteType<raft::Index> kTailNote{"everywhere"};
 constexpr uint64_t kTellTailAfterBytes = 512 << 10;
 
 }  // namespace
 
 // The note of a former leader is true too.
-bool TailNotes::heard(const std::vector<std::string>& note) {
-  if (note.size() != 2 || note[0] != kAboutTail) return false;
-  core_.note_everywhere(raft::Index(parse_number<uint64_t>(note[1]).value_or(0)));
-  return true;
+void TailNotes::heard(const Note& note) {
+  if (const auto tail = kTailNote.read(note)) core_.note_everywhere(std::get<0>(*tail));
 }
 
 // After much was logged, the notes go on until the slowest member has all of that.
@@ -32,7 +29,7 @@ void TailNotes::tick() {
   if (told_ >= untold_until_ || told_ >= core_.everywhere()) return;
   told_ = core_.everywhere();
   for (const raft::NodeId member : raft::others(core_.configuration(), core_.leader())) {
-    peers_.send(member, peer::Request{0, {std::string(kAboutTail), std::to_string(told_.value())}});
+    peers_.tell(member, kTailNote(told_));
   }
 }
 

@@ -17,9 +17,8 @@ class TailNotes {
   TailNotes(raft::Core& core, const NodeState& state, PeerGateway& peers)
       : core_(core), state_(state), peers_(peers) {}
 
-  // Returns false if the note is about something else.
   //   note = "everywhere" index
-  bool heard(const std::vector<std::string>& note);
+  void heard(const Note& note);
   void tick();
 
  private:

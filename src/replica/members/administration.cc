@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "base/result.h"
 #include "raft/configuration.h"
 #include "replica/members/membership.h"
@@ -21,9 +20,9 @@ constexpr uint64_t kAskEveryTicks = 100;
 // fill its memory.
 constexpr size_t kChangesMax = 1000;
 
-uint64_t parse(std::string_view text) {
-  return parse_number<uint64_t>(text).value_or(0);
-}
+constexpr NoteType<uint64_t, uint64_t> kDiskUseNote{"disk-use"};
+constexpr NoteType<raft::Index> kCheckLaterNote{"check-later"};
+constexpr NoteType<raft::Index, uint64_t> kCheckedNote{"checked"};
 
 }  // namespace
 
@@ -35,18 +34,18 @@ std::string removed_before(raft::NodeId id) {
 }
 
 AdminWords busy_report(raft::Index index) {
-  return {"check-later", fmt::format("{}", index)};
+  return kCheckLaterNote(index);
 }
 
 AdminWords check_report(raft::Index index, uint64_t hash) {
-  return {"checked", fmt::format("{}", index), std::to_string(hash)};
+  return kCheckedNote(index, hash);
 }
 
 Administration::Administration(raft::Core& core, Ask ask, StateCheck::Accuse accuse)
     : core_(core),
       ask_(std::move(ask)),
       levels_(core.status().id,
-              [this](raft::NodeId member, FeatureLevels::Note note) {
+              [this](raft::NodeId member, Note note) {
                 ask_(member, {0, std::move(note)});
               }),
       check_(core, std::move(accuse)) {}
@@ -96,14 +95,11 @@ void Administration::linked(raft::NodeId node) {
 
 void Administration::reported(raft::NodeId from, const AdminWords& report) {
   levels_.hear(from, report, core_.configuration());
-  if (report.size() == 3 && report[0] == "disk-use") {
-    disks_[from] = {parse(report[1]), parse(report[2])};
-  }
-  if (report.size() == 2 && report[0] == "check-later") {
-    check_.excuse(from, raft::Index(parse(report[1])));
-  }
-  if (report.size() != 3 || report[0] != "checked") return;
-  check_.reported(from, raft::Index(parse(report[1])), parse(report[2]));
+  if (const auto use = kDiskUseNote.read(report))
+    disks_[from] = {std::get<0>(*use), std::get<1>(*use)};
+  if (const auto later = kCheckLaterNote.read(report)) check_.excuse(from, std::get<0>(*later));
+  if (const auto checked = kCheckedNote.read(report))
+    check_.reported(from, std::get<0>(*checked), std::get<1>(*checked));
 }
 
 void Administration::measured_disk(DiskUse disk, uint64_t tick) {
@@ -116,8 +112,7 @@ void Administration::measured_disk(DiskUse disk, uint64_t tick) {
     return !leads || raft::find_member(core_.configuration().members, known.first) == nullptr;
   });
   if (leads) return;
-  ask_(core_.leader(),
-       {0, {"disk-use", std::to_string(disk.used_bytes), std::to_string(disk.free_bytes)}});
+  ask_(core_.leader(), {0, kDiskUseNote(disk.used_bytes, disk.free_bytes)});
 }
 
 void Administration::committed(raft::EntryId id) {

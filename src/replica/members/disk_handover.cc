@@ -3,18 +3,17 @@
 #include <algorithm>
 
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
 namespace {
 
-constexpr std::string_view kAboutDisk = "disk";
-constexpr std::string_view kAboutSyncs = "disk-sync";
-constexpr std::string_view kFree = "free";
-constexpr std::string_view kMarginal = "marginal";
-constexpr std::string_view kFull = "full";
-constexpr std::string_view kRefuses = "refuses";
+constexpr NoteType<std::string> kDiskNote{"disk"};
+constexpr NoteType<uint32_t> kSyncsNote{"disk-sync"};
+constexpr const char* kFree = "free";
+constexpr const char* kMarginal = "marginal";
+constexpr const char* kFull = "full";
+constexpr const char* kRefuses = "refuses";
 // A note may be lost, so it is repeated, and stays valid a little longer than that.
 constexpr std::chrono::seconds kTellRoomEvery{1};
 constexpr std::chrono::seconds kBelievedFor{3};
@@ -34,25 +33,16 @@ constexpr std::chrono::minutes kCountsAsSlowFor{10};
 
 }  // namespace
 
-bool DiskHandover::heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now) {
-  if (note.size() != 2) return false;
-  if (note[0] == kAboutSyncs) {
-    const std::optional<uint32_t> time = parse_number<uint32_t>(note[1]);
-    if (const auto disk = good_.find(from); disk != good_.end() && time) {
-      disk->second.sync_time = std::chrono::microseconds(*time);
-    }
-    return true;
-  }
-  if (note[0] != kAboutDisk) return false;
-  if (note[1] == kRefuses && from == core_.leader()) leader_refuses_until_ = now + kBelievedFor;
-  if (note[1] == kFree || note[1] == kMarginal) {
-    GoodDisk& disk = good_[from];
-    disk.reported_at = now;
-    disk.is_marginal = note[1] == kMarginal;
-  } else {
-    good_.erase(from);
-  }
-  return true;
+void DiskHandover::heard(raft::NodeId from, const Note& note, Monotonic now) {
+  if (const auto syncs = kSyncsNote.read(note); syncs && good_.contains(from))
+    good_[from].sync_time = std::chrono::microseconds(std::get<0>(*syncs));
+  const auto disk = kDiskNote.read(note);
+  if (!disk) return;
+  const auto& [room] = *disk;
+  if (room == kRefuses && from == core_.leader()) leader_refuses_until_ = now + kBelievedFor;
+  if (room != kFree && room != kMarginal) return void(good_.erase(from));
+  good_[from].reported_at = now;
+  good_[from].is_marginal = room == kMarginal;
 }
 
 void DiskHandover::advance(Monotonic now) {
@@ -85,7 +75,7 @@ void DiskHandover::tell_followers(Monotonic now) {
   told_ = core_.leader();
   told_at_ = now;
   for (const raft::NodeId member : raft::others(core_.configuration(), core_.leader())) {
-    tell_(member, {0, {std::string(kAboutDisk), std::string(kRefuses)}});
+    tell_(member, {0, kDiskNote(kRefuses)});
   }
 }
 
@@ -111,12 +101,12 @@ void DiskHandover::tell_leader(Monotonic now) {
   told_ = core_.leader();
   told_unfit_ = unfit;
   told_at_ = now;
-  const std::string_view room = state_.disk_marginal.load() ? kMarginal : kFree;
-  tell_(told_, {0, {std::string(kAboutDisk), std::string(unfit ? kFull : room)}});
+  const char* room = state_.disk_marginal.load() ? kMarginal : kFree;
+  tell_(told_, {0, kDiskNote(unfit ? kFull : room)});
   if (!sync_time_) return;
   const bool slow = now < counts_as_slow_until_ || core_.disk_stalls();
   const auto time = slow ? UINT32_MAX : *sync_time_ / std::chrono::microseconds(1);
-  tell_(told_, {0, {std::string(kAboutSyncs), std::to_string(time)}});
+  tell_(told_, {0, kSyncsNote(static_cast<uint32_t>(time))});
 }
 
 bool DiskHandover::is_much_faster(raft::NodeId member) const {

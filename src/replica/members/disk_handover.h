@@ -15,6 +15,7 @@
 #include "peer/messages.h"
 #include "raft/core.h"
 #include "replica/node_state.h"
+#include "replica/note.h"
 
 namespace kvorum::replica {
 
@@ -31,7 +32,7 @@ class DiskHandover {
   //        | "disk" "marginal"            free, but see NodeState::disk_marginal
   //        | "disk-sync" microseconds     how long its recent syncs took
   //        | "disk" "refuses"             from a leader whose disk is full
-  bool heard(raft::NodeId from, const std::vector<std::string>& note, Monotonic now);
+  void heard(raft::NodeId from, const Note& note, Monotonic now);
   // Called often: tells the leader, or hands over.
   void advance(Monotonic now);
   // For the leader: whether the member has just reported an intact store on a disk with room.

@@ -6,13 +6,17 @@
 #include <utility>
 
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 #include "replica/applier.h"
 
 namespace kvorum::replica {
 
 namespace {
+
+constexpr NoteType<std::string> kDivergedNote{"diverged"};
+constexpr NoteType<raft::Index> kRebuildNote{"rebuild"};
+constexpr NoteType<std::string> kDamagedNote{"damaged"};
+constexpr NoteType<std::string> kUnableNote{"unable"};
 
 constexpr std::chrono::milliseconds kStepEvery{1000};
 // A damaged node gives no wrong answers. So there is time to answer the command that found the
@@ -38,26 +42,22 @@ void Divergence::accuse(raft::NodeId member, std::string how) {
   if (member == self_) {
     difference_ = std::move(how);
   } else {
-    peers_.send(member, peer::Request{0, {"diverged", std::move(how)}});
+    peers_.tell(member, kDivergedNote(how));
   }
 }
 
-void Divergence::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() != 2) return;
+void Divergence::heard(raft::NodeId from, const Note& note) {
   if (from == core_.leader()) {
-    if (note[0] == "diverged" && state_.rebuild_from.load() == 0) difference_ = note[1];
-    if (note[0] == "unable") unable_until_tick_ = ticks_.after(kUnableFor);
+    if (const auto diverged = kDivergedNote.read(note); diverged && state_.rebuild_from.load() == 0)
+      difference_ = std::get<0>(*diverged);
+    if (kUnableNote.read(note)) unable_until_tick_ = ticks_.after(kUnableFor);
   }
-  if (core_.role() != raft::Role::kLeader || (note[0] != "damaged" && note[0] != "rebuild")) return;
-  if (has_wrong_state()) {
-    peers_.send(from, peer::Request{0, {"unable", "store"}});
-    return;
-  }
+  const auto rebuild = kRebuildNote.read(note);
+  if (core_.role() != raft::Role::kLeader || (!rebuild && !kDamagedNote.read(note))) return;
+  if (has_wrong_state()) return peers_.tell(from, kUnableNote("store"));
   core_.keep_files_for(from);
-  if (note[0] != "rebuild") return;
   const raft::Member* member = raft::find_member(core_.configuration().members, from);
-  const std::optional<uint64_t> index = parse_number<uint64_t>(note[1]);
-  if (member != nullptr && index) peers_.send_snapshot(*member, raft::Index(*index));
+  if (member != nullptr && rebuild) peers_.send_snapshot(*member, std::get<0>(*rebuild));
 }
 
 void Divergence::leader_changed() {
@@ -95,10 +95,9 @@ void Divergence::tick() {
   if (!difference_.empty()) {
     peers_.diverged(std::exchange(difference_, {}));
   } else if (!is_rebuilt) {
-    peers_.send(core_.leader(), peer::Request{0, {"damaged", "store"}});
+    peers_.tell(core_.leader(), kDamagedNote("store"));
   } else {
-    peers_.send(core_.leader(),
-                peer::Request{0, {"rebuild", std::to_string(state_.rebuild_from.load())}});
+    peers_.tell(core_.leader(), kRebuildNote(raft::Index(state_.rebuild_from.load())));
   }
 }
 

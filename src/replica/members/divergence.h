@@ -38,7 +38,7 @@ class Divergence {
   //        | "rebuild" index      to the leader: I need a snapshot that reaches this index
   //        | "damaged" what       to the leader: I will soon need one
   //        | "unable" what        the answer to these two: my state is of no use either
-  void heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
   void tick();
   // A leader that is being rebuilt hands over immediately, because all clients' writes wait for
   // that. It slows down once the other voters have handed back.

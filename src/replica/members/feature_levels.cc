@@ -5,11 +5,17 @@
 
 #include "base/feature_level.h"
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 #include "raft/quorum.h"
 
 namespace kvorum::replica {
+
+namespace {
+
+constexpr NoteType<uint64_t, uint32_t> kAskLevelNote{"level?"};
+constexpr NoteType<uint64_t, uint32_t> kLevelNote{"level"};
+
+}  // namespace
 
 Status check_feature_level(FeatureLevel level, const std::string& whose) {
   if (level.is_supported()) return ok();
@@ -47,21 +53,18 @@ std::string too_early(const command::CommandSpec& spec, command::Args args,
 
 void FeatureLevels::hear(raft::NodeId from, const Note& note,
                          const raft::Configuration& configuration) {
-  uint32_t number = 0;
-  if (note.size() != 3 || !parse_number(note[2], number)) return;
-  const FeatureLevel level(number);
-  if (note[0] == "level?") {
-    if (Status supported = check_feature_level(level, "this node's cluster"); !supported) {
-      // This node refuses entries of a higher level, whoever sends them. A message alone must not
-      // end the process.
-      if (!std::exchange(too_old_, true)) log_error("{}", supported.error().message);
-      return;
-    }
-    return tell_(from, {"level", note[1], fmt::to_string(supported_by(self_, configuration))});
+  if (const auto question = kAskLevelNote.read(note)) {
+    const auto [number, level] = *question;
+    const Status supported = check_feature_level(FeatureLevel(level), "this node's cluster");
+    if (supported)
+      return tell_(from, kLevelNote(number, supported_by(self_, configuration).number()));
+    // This node refuses entries of a higher level, whoever sends them. A message alone must not end
+    // the process.
+    if (!std::exchange(too_old_, true)) log_error("{}", supported.error().message);
+  } else if (const auto answer = kLevelNote.read(note); answer && supported_.contains(from)) {
+    const auto [number, level] = *answer;
+    if (number == supported_[from].question) supported_[from].level = FeatureLevel(level);
   }
-  auto asked = supported_.find(from);
-  if (note[0] != "level" || asked == supported_.end()) return;
-  if (note[1] == std::to_string(asked->second.question)) asked->second.level = level;
 }
 
 void FeatureLevels::ask(const raft::Configuration& configuration) {
@@ -73,8 +76,7 @@ void FeatureLevels::ask(const raft::Configuration& configuration) {
     Supported& known = supported_[member.id];
     if (known.level >= kFeatureLevelMax) continue;
     known.question = ++question_;
-    tell_(member.id,
-          {"level?", std::to_string(known.question), fmt::to_string(configuration.level)});
+    tell_(member.id, kAskLevelNote(known.question, configuration.level.number()));
   }
 }
 

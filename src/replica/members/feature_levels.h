@@ -16,6 +16,7 @@
 #include "command/spec.h"
 #include "raft/core.h"
 #include "replica/node_state.h"
+#include "replica/note.h"
 
 namespace kvorum::replica {
 
@@ -32,7 +33,6 @@ class FeatureLevels {
  public:
   //   note = "level?" number level     what do you support? The cluster is at `level`
   //        | "level" number supported  the answer to the question with this number
-  using Note = std::vector<std::string>;
   using Tell = std::function<void(raft::NodeId to, Note note)>;
 
   FeatureLevels(raft::NodeId self, Tell tell) : self_(self), tell_(std::move(tell)) {}

@@ -14,7 +14,7 @@ namespace kvorum::replica {
 // before it answers a client.
 void IncarnationGuard::introduce(raft::NodeId peer) {
   const auto [term, index] = met_[peer];
-  peers_.send(peer, peer::Request{0, incarnations_.note_for(peer, term, index)});
+  peers_.tell(peer, incarnations_.note_for(peer, term, index));
 }
 
 // A link may come up before the log has been replayed, so a peer is told again.
@@ -63,7 +63,7 @@ void IncarnationGuard::check_history(const raft::AppendRequest& append) const {
   }
 }
 
-void IncarnationGuard::check_note(const IncarnationNote& note) const {
+void IncarnationGuard::check_note(const Note& note) const {
   const std::string why = incarnations_.why_end(note, core_.term(), core_.status().last.index);
   if (!why.empty()) end(why);
 }

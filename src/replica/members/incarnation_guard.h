@@ -25,7 +25,7 @@ class IncarnationGuard {
   void check_executed(std::span<const storage::Proposer> proposers);
   // Must be called before the core gets the message.
   void check_message(const raft::Envelope& envelope);
-  void check_note(const IncarnationNote& note) const;
+  void check_note(const Note& note) const;
 
  private:
   // What a peer has acknowledged to this node. It is kept after this node has stopped leading.

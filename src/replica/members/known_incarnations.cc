@@ -5,15 +5,12 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/parse_number.h"
-
 namespace kvorum::replica {
 
 namespace {
 
-constexpr std::string_view kIncarnationNote = "run";
+constexpr NoteType<uint64_t, uint64_t, raft::Term, raft::Index> kIncarnationNote{"run"};
 constexpr size_t kSeriesMax = 128;  // fits into the 4 KiB that each release reads of <data>/run
-constexpr size_t kIncarnationNoteWords = 5;
 
 }  // namespace
 
@@ -44,31 +41,25 @@ bool KnownIncarnations::forgotten(uint64_t number) const {
   return above != own_.series.begin() && above != own_.series.end() && *above != number;
 }
 
-bool is_incarnation_note(const IncarnationNote& words) {
-  return words.size() >= kIncarnationNoteWords && words[0] == kIncarnationNote;
+bool is_incarnation_note(const Note& words) {
+  return kIncarnationNote.read(words).has_value();
 }
 
-IncarnationNote KnownIncarnations::note_for(raft::NodeId peer, raft::Term term,
-                                            raft::Index acknowledged) const {
+Note KnownIncarnations::note_for(raft::NodeId peer, raft::Term term,
+                                 raft::Index acknowledged) const {
   const auto known = newest_.find(peer);
-  return {std::string(kIncarnationNote), std::to_string(own_.number),
-          std::to_string(known == newest_.end() ? 0 : known->second), fmt::format("{}", term),
-          fmt::format("{}", acknowledged)};
+  return kIncarnationNote(own_.number, known == newest_.end() ? 0 : known->second, term,
+                          acknowledged);
 }
 
-std::string KnownIncarnations::why_end(const IncarnationNote& note, raft::Term term,
-                                       raft::Index last) const {
-  uint64_t numbers[kIncarnationNoteWords - 1] = {};
-  for (size_t i = 0; i < std::size(numbers); ++i) {
-    if (!parse_number(note[i + 1], numbers[i])) return {};
-  }
-  const uint64_t known = numbers[1];
-  const uint64_t leads_in = numbers[2];
-  const uint64_t acknowledged = numbers[3];
+std::string KnownIncarnations::why_end(const Note& note, raft::Term term, raft::Index last) const {
+  const auto fields = kIncarnationNote.read(note);
+  if (!fields) return {};
+  const auto [number, known, leads_in, acknowledged] = *fields;
   // A follower acknowledges nothing before the leader's term is durable, and within that term it
   // never drops what it acknowledged.
-  const bool lost_term = acknowledged > 0 && leads_in > term.value();
-  const bool lost_entries = leads_in == term.value() && acknowledged > last.value();
+  const bool lost_term = acknowledged > raft::Index() && leads_in > term;
+  const bool lost_entries = leads_in == term && acknowledged > last;
   return forgotten(known) || lost_term || lost_entries ? explain_old_folder(self_) : std::string();
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "raft/types.h"
+#include "replica/note.h"
 #include "storage/store/store.h"
 
 namespace kvorum::replica {
@@ -35,8 +36,7 @@ struct Incarnation {
 //   "run" <the sender's> <the newest known of the receiver, or 0> <term> <index>
 // In that term, the receiver has acknowledged the log up to that index to the sender. The index is
 // 0 if the sender has not led. Later versions may add words.
-using IncarnationNote = std::vector<std::string>;
-bool is_incarnation_note(const IncarnationNote& words);
+bool is_incarnation_note(const Note& words);
 
 class KnownIncarnations {
  public:
@@ -48,10 +48,10 @@ class KnownIncarnations {
   // Returns whether the incarnation is newer than the known one.
   bool learn(const storage::Proposer& proposer);
 
-  IncarnationNote note_for(raft::NodeId peer, raft::Term term, raft::Index acknowledged) const;
+  Note note_for(raft::NodeId peer, raft::Term term, raft::Index acknowledged) const;
   // Returns why this node must end, according to a peer's note; empty if it need not. `term` and
   // `last` are this node's term and last log index.
-  std::string why_end(const IncarnationNote& note, raft::Term term, raft::Index last) const;
+  std::string why_end(const Note& note, raft::Term term, raft::Index last) const;
   // Returns whether this node had an incarnation with that number that is missing in its data
   // folder.
   bool forgotten(uint64_t number) const;

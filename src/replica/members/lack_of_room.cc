@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "peer/snapshot_protocol.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
 namespace {
+
+constexpr NoteType<raft::Index> kStuckNote{"stuck"};
+constexpr NoteType<raft::Index, raft::Index, uint64_t> kSpareNote{"spare"};
 
 // Longer than the leader believes that a disk has room (DiskHandover). So two members never give
 // up their stores because each counts on the other.
@@ -43,23 +45,14 @@ raft::Index held_by_majority(const raft::CoreStatus& leader,
   return std::min(held[majority - 1], leader.hard_state.commit);
 }
 
-bool LackOfRoom::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  const bool is_question = note.size() == 2 && note[0] == "stuck";
-  if (!is_question && (note.size() != 4 || note[0] != "spare")) return false;
-  const std::optional<uint64_t> applied = parse_number<uint64_t>(note[1]);
-  if (!applied) return true;
-  if (is_question) {
-    answer(from, raft::Index(*applied));
-    return true;
-  }
-  const std::optional<uint64_t> held = parse_number<uint64_t>(note[2]);
-  const std::optional<uint64_t> bytes = parse_number<uint64_t>(note[3]);
-  if (held && bytes && from == core_.leader() && *applied == progress_ &&
-      std::exchange(awaits_answer_, false)) {
-    state_.is_spared.store(true);
-    consider(raft::Index(*held), *bytes);
-  }
-  return true;
+void LackOfRoom::heard(raft::NodeId from, const Note& note) {
+  if (const auto stuck = kStuckNote.read(note)) return answer(from, std::get<0>(*stuck));
+  const auto spare = kSpareNote.read(note);
+  if (!spare || from != core_.leader()) return;
+  const auto [applied, held, bytes] = *spare;
+  if (applied.value() != progress_ || !std::exchange(awaits_answer_, false)) return;
+  state_.is_spared.store(true);
+  consider(held, bytes);
 }
 
 // While checkpoints are refused, entries only change the memory, so not even removals make room.
@@ -86,7 +79,7 @@ void LackOfRoom::tick() {
   if (ticks_.now() < next_question_tick_ || state_.store_spared_to.load() != 0) return;
   next_question_tick_ = ticks_.after(kAskForSpareEvery);
   if (std::exchange(awaits_answer_, true)) good_answers_ = 0;
-  peers_.send(core_.leader(), peer::Request{0, {"stuck", std::to_string(progress_)}});
+  peers_.tell(core_.leader(), kStuckNote(raft::Index(progress_)));
 }
 
 void LackOfRoom::answer(raft::NodeId member, raft::Index applied) {
@@ -98,9 +91,7 @@ void LackOfRoom::answer(raft::NodeId member, raft::Index applied) {
       core_.status(), [&](raft::NodeId voter) { return voter != member && disks_.is_fit(voter); });
   if (held <= applied) return;
   const uint64_t bytes = file_bytes + state_.store_dirty_bytes.load();
-  peers_.send(member, peer::Request{0,
-                                    {"spare", std::to_string(applied.value()),
-                                     std::to_string(held.value()), std::to_string(bytes)}});
+  peers_.tell(member, kSpareNote(applied, held, bytes));
 }
 
 void LackOfRoom::consider(raft::Index held, uint64_t leader_bytes) {

@@ -44,7 +44,7 @@ class LackOfRoom {
   //   note = "stuck" applied              to the leader: I lack room, and store no later entries
   //        | "spare" applied held bytes   the answer, if there are any: a majority without you has
   //                                       those up to `held`, and my store has this size
-  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
   void tick();
 
  private:

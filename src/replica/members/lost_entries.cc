@@ -5,10 +5,17 @@
 
 #include "base/check.h"
 #include "base/logger.h"
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
+
+namespace {
+
+constexpr NoteType<std::string> kAskCommittedNote{"committed?"};
+constexpr NoteType<raft::Term, raft::Term, raft::Index, UnixMillis> kCommittedNote{"committed"};
+constexpr NoteType<raft::Index> kLostNote{"lost"};
+
+}  // namespace
 
 void stop_with_lost_entry(PeerGateway& peers, raft::NodeId self, raft::Index index) {
   const std::string why = fmt::format(
@@ -26,11 +33,7 @@ void LostEntries::send_reports() {
   const CommitPoint own = history_.point();
   if (own.id.index < recovered_) return;
   for (const raft::NodeId peer : std::exchange(owed_, {})) {
-    peers_.send(
-        peer,
-        peer::Request{0,
-                      {"committed", fmt::format("{}", core_.term()), fmt::format("{}", own.id.term),
-                       fmt::format("{}", own.id.index), std::to_string(own.first_stamp)}});
+    peers_.tell(peer, kCommittedNote(core_.term(), own.id.term, own.id.index, own.first_stamp));
   }
 }
 
@@ -46,30 +49,17 @@ void LostEntries::tick() {
   state_.members_with_lost_entries.store(lost, std::memory_order_relaxed);
 }
 
-bool LostEntries::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  if (note.size() < 2) return false;
-  if (note[0] == "committed?") {
-    report_to(from);
-    return true;
-  }
-  if (note[0] == "lost") {
-    const auto index = parse_number<uint64_t>(note[1]);
-    if (index && from == core_.leader()) {
-      stop_with_lost_entry(peers_, core_.status().id, raft::Index(*index));
-    }
-    return true;
-  }
-  std::array<uint64_t, 4> numbers{};
-  if (note[0] != "committed" || note.size() <= numbers.size()) return false;
-  for (size_t i = 0; i < numbers.size(); ++i) {
-    if (!parse_number(note[i + 1], numbers.at(i))) return true;
-  }
-  const auto [term, entry_term, index, first_stamp] = numbers;
+void LostEntries::heard(raft::NodeId from, const Note& note) {
+  if (kAskCommittedNote.read(note)) return report_to(from);
+  if (const auto lost = kLostNote.read(note); lost && from == core_.leader())
+    stop_with_lost_entry(peers_, core_.status().id, std::get<0>(*lost));
+  const auto committed = kCommittedNote.read(note);
+  if (!committed) return;
+  const auto [term, entry_term, index, first_stamp] = *committed;
   Report& report = reports_[from];
-  report.term = raft::Term(term);
-  report.point = {{raft::Term(entry_term), raft::Index(index)}, first_stamp};
+  report.term = term;
+  report.point = {{entry_term, index}, first_stamp};
   judge(from, report);
-  return true;
 }
 
 // Only the leader stops a member, because only it knows which of the two histories continues.
@@ -85,9 +75,7 @@ void LostEntries::judge(raft::NodeId member, Report& report) {
         "folder of the node that stops",
         member, index);
   }
-  if (core_.role() == raft::Role::kLeader) {
-    peers_.send(member, peer::Request{0, {"lost", fmt::format("{}", index)}});
-  }
+  if (core_.role() == raft::Role::kLeader) peers_.tell(member, kLostNote(index));
 }
 
 // What a member commits after a report in this term comes from this leader.
@@ -98,7 +86,7 @@ bool LostEntries::may_replace_state_of(raft::NodeId member) {
   } else if (!found->second.is_lost && !found->second.is_open) {
     return true;
   }
-  peers_.send(member, peer::Request{0, {"committed?", "-"}});
+  peers_.tell(member, kAskCommittedNote("-"));
   return false;
 }
 

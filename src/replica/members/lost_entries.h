@@ -34,8 +34,7 @@ class LostEntries {
   // Call this after the committed entries were passed in.
   void send_reports();
   void tick();
-  // Returns whether the note was one of these.
-  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
   // For a leader. If the answer is not known yet, it asks the member and returns false.
   bool may_replace_state_of(raft::NodeId member);
 

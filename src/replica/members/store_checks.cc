@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
 namespace {
+
+constexpr NoteType<uint64_t> kScrubNote{"scrub"};
+constexpr NoteType<uint64_t, std::string> kScrubbedNote{"scrubbed"};
 
 // Notes may be lost, and members may restart.
 constexpr std::chrono::milliseconds kAskForScrubEvery{500};
@@ -28,32 +30,24 @@ void StoreChecks::begin(AdminDone done) {
 void StoreChecks::ask() {
   next_question_tick_ = ticks_.after(kAskForScrubEvery);
   for (const raft::Member& member : core_.configuration().members) {
-    send(member.id, {"scrub", std::to_string(last_check_)});
+    send(member.id, kScrubNote(last_check_));
   }
 }
 
-void StoreChecks::send(raft::NodeId to, std::vector<std::string> note) {
-  if (to == self_) {
-    heard(self_, note);
-  } else {
-    peers_.send(to, peer::Request{0, std::move(note)});
-  }
+void StoreChecks::send(raft::NodeId to, Note note) {
+  to == self_ ? heard(self_, note) : peers_.tell(to, std::move(note));
 }
 
-bool StoreChecks::heard(raft::NodeId from, const std::vector<std::string>& note) {
-  const bool is_question = note.size() == 2 && note[0] == "scrub";
-  if (!is_question && (note.size() != 3 || note[0] != "scrubbed")) return false;
-  const std::optional<uint64_t> check = parse_number<uint64_t>(note[1]);
-  if (!check || !raft::is_member(core_.configuration(), from)) return true;
-  if (!is_question) {
-    answered(from, *check, note[2]);
-  } else if (scrub_.available.load()) {
-    Asker& asker = askers_[from];
-    if (asker.check != *check)
-      asker = {*check, scrub_.request(), false, ticks_.after(kScrubStallMax)};
-    answer(from, asker);
-  }
-  return true;
+void StoreChecks::heard(raft::NodeId from, const Note& note) {
+  if (!raft::is_member(core_.configuration(), from)) return;
+  if (const auto scrubbed = kScrubbedNote.read(note))
+    return answered(from, std::get<0>(*scrubbed), std::get<1>(*scrubbed));
+  const auto question = kScrubNote.read(note);
+  if (!question || !scrub_.available.load()) return;
+  const auto [check] = *question;
+  Asker& asker = askers_[from];
+  if (asker.check != check) asker = {check, scrub_.request(), false, ticks_.after(kScrubStallMax)};
+  answer(from, asker);
 }
 
 void StoreChecks::answer(raft::NodeId member, Asker& asker) {
@@ -61,7 +55,7 @@ void StoreChecks::answer(raft::NodeId member, Asker& asker) {
   const char* result = scrub_.inconclusive.load() ? "unknown" : "intact";
   if (!asker.answered) result = ticks_.now() < asker.stalls_at_tick ? "running" : "unknown";
   if (scrub_.damaged.load()) result = "damaged";
-  send(member, {"scrubbed", std::to_string(asker.check), result});
+  send(member, kScrubbedNote(asker.check, result));
 }
 
 void StoreChecks::answered(raft::NodeId member, uint64_t newest, std::string_view result) {

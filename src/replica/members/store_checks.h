@@ -32,9 +32,9 @@ class StoreChecks {
   // Calls `done` once the stores are known to be intact, or with an error. Only then may they be
   // compared, because reading a damaged page would end a member. It waits as long as they read.
   void begin(AdminDone done);
-  // Returns false if the note is about something else. An answer also counts for earlier checks.
+  // An answer also counts for earlier checks.
   //   note = "scrub" check | "scrubbed" check ("running" | "intact" | "damaged" | "unknown")
-  bool heard(raft::NodeId from, const std::vector<std::string>& note);
+  void heard(raft::NodeId from, const Note& note);
   void tick();
 
  private:
@@ -55,7 +55,7 @@ class StoreChecks {
   void ask();
   void answer(raft::NodeId member, Asker& asker);
   void answered(raft::NodeId member, uint64_t newest, std::string_view result);
-  void send(raft::NodeId to, std::vector<std::string> note);
+  void send(raft::NodeId to, Note note);
   static void end(Check& check, bool ok, std::string text);
 
   const raft::Core& core_;

@@ -3,22 +3,19 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/parse_number.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
 namespace {
 
-constexpr std::string_view kAboutUsers = "users";
+constexpr NoteType<uint64_t> kUsersNote{"users"};
 constexpr std::chrono::milliseconds kTellUsersEvery{500};
 
 }  // namespace
 
 // A member only tells what it has applied, so the note of a former leader is true too.
-bool UsersNotes::heard(const std::vector<std::string>& note) {
-  if (note.size() != 2 || note[0] != kAboutUsers) return false;
-  heard_ = std::max(heard_, parse_number<uint64_t>(note[1]).value_or(0));
-  return true;
+void UsersNotes::heard(const Note& note) {
+  if (const auto users = kUsersNote.read(note)) heard_ = std::max(heard_, std::get<0>(*users));
 }
 
 void UsersNotes::linked(raft::NodeId member) {
@@ -41,7 +38,7 @@ void UsersNotes::advance() {
 
 void UsersNotes::tell(raft::NodeId member, uint64_t version) {
   if (version == 0) return;
-  peers_.send(member, peer::Request{0, {std::string(kAboutUsers), std::to_string(version)}});
+  peers_.tell(member, kUsersNote(version));
 }
 
 }  // namespace kvorum::replica

@@ -18,9 +18,8 @@ class UsersNotes {
   UsersNotes(const raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers)
       : core_(core), ticks_(ticks), state_(state), peers_(peers) {}
 
-  // Returns false if the note is about something else.
   //   note = "users" version
-  bool heard(const std::vector<std::string>& note);
+  void heard(const Note& note);
   void linked(raft::NodeId member);
   // Called at the end of each round of the stage.
   void advance();
