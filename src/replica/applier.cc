@@ -327,6 +327,11 @@ std::optional<Applier::Attempt> Applier::execute_some(Chunk entries,
       break;
     }
     if (committed.origin) bytes_max = kAwaitedBytes;
+    const raft::EntryId id = committed.entry->id;
+    const raft::EntryId before = transaction.applied_state().applied;
+    CHECK(id.index == before.index.next() && id.term >= before.term,
+          "entry {} of term {} follows entry {} of term {}", id.index, id.term, before.index,
+          before.term);
     const Executed executed = execute(committed, transaction, events);
     if (executed == Executed::kFailed) return std::nullopt;
     done.part = executed == Executed::kPart;
@@ -343,6 +348,9 @@ std::optional<Applier::Attempt> Applier::execute_some(Chunk entries,
 }
 
 bool Applier::commit(storage::Transaction& transaction, const Round& round, bool part) {
+  CHECK(executed_.revision >= state_.revision.load(), "the revision falls");
+  CHECK(executed_.stamp >= state_.applied_stamp.load(), "the time of the state falls");
+  CHECK(executed_.feature_level.allows(state_.feature_level.load()), "the feature level falls");
   show_up_to(part ? executed_.index.next() : executed_.index);
   if (round.replays) state_.loading.note_replayed(executed_.revision);
   if (!transaction.commit()) return false;

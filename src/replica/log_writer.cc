@@ -102,6 +102,8 @@ bool LogWriter::drain() {
 }
 
 void LogWriter::write() {
+  // Otherwise the core would hear of a sync that covers less than its token says.
+  CHECK(!unwritten_.empty() && !under_way_, "a write of the log overlaps the sync before it");
   batches_.clear();
   size_t bytes = 0;
   for (const raft::PersistRequest& request : unwritten_) {

@@ -203,6 +203,7 @@ void WorkingSet::freeze() {
 
 void WorkingSet::end_write_back() {
   std::unique_lock turn(turn_);
+  CHECK(begun_.load() == draft_.frozen(), "a write-back ends that readers do not know of");
   draft_.finish_write_back();
   packing_.written_back(std::exchange(frozen_, {}).bytes);
   versions_.free_kept_changes();
