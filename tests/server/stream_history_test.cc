@@ -193,7 +193,7 @@ class HistoryGap : public ::testing::Test {
     const auto held = std::make_shared<std::promise<void>>();
     std::future<void> is_held = held->get_future();
     std::promise<void> release;
-    loops.loop_of(id).post_task([held, released = release.get_future().share()](ClientLoop&) {
+    loops.loop_of(id).post_task([held, released = release.get_future().share()](LoopServices&) {
       held->set_value();
       released.wait();
     });

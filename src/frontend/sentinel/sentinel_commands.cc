@@ -5,9 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/client/client_loop.h"
+#include "server/client/client_context.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/session/authentication.h"
 #include "server/topology/topology.h"
 
@@ -20,7 +21,7 @@ using command::CommandSpec;
 using InstanceFields = std::initializer_list<std::pair<std::string_view, std::string>>;
 
 const std::string& master_name_of(ClientContext& client) {
-  return client.loop().config().sentinel.master_name;
+  return client.config().sentinel.master_name;
 }
 
 struct OtherSentinel {
@@ -31,7 +32,7 @@ struct OtherSentinel {
 std::vector<OtherSentinel> other_sentinels(ClientContext& client, const Topology& topology) {
   std::vector<OtherSentinel> found;
   for (const Topology::Member& member : topology.members) {
-    const auto address = sentinel_address(client.loop().config(), member.client);
+    const auto address = sentinel_address(client.config(), member.client);
     if (member.id != topology.self && address) found.push_back({&member, *address});
   }
   return found;
@@ -61,7 +62,7 @@ void write_instance(resp::ReplyWriter& reply, const Topology::Member& member,
 void sentinel_master(ClientContext& client, const Topology& topology) {
   const Topology::Member* master = topology.master();
   if (master == nullptr) return client.reply().error(kNoMaster);
-  const uint64_t timeout_ms = client.loop().config().raft.election_timeout_ms;
+  const uint64_t timeout_ms = client.config().raft.election_timeout_ms;
   write_instance(client.reply(), *master, "master", master_name_of(client), master->client,
                  {{"down-after-milliseconds", std::to_string(timeout_ms)},
                   {"role-reported", "master"},
@@ -153,7 +154,7 @@ void sentinel_info(ClientContext& client, Args args) {
   if (wanted("server")) {
     text = fmt::format(
         "# Server\r\nredis_version:{}\r\nredis_mode:sentinel\r\nrun_id:{}\r\ntcp_port:{}\r\n",
-        kRedisVersion, identity.run_id, client.loop().config().sentinel.port);
+        kRedisVersion, identity.run_id, client.config().sentinel.port);
   }
   if (wanted("sentinel")) {
     const auto topology = client.node().topology();

@@ -110,9 +110,9 @@ void ConsulPort::accept(net::Fd socket, const net::Endpoints& client, Purpose pu
 }
 
 void ConsulPort::find_rights(const std::string& user, std::function<void(consul::Rights)> done) {
-  node_.loops.loop(0).post_task([this, user, then = std::move(done)](ClientLoop& loop) {
+  node_.loops.loop(0).post_task([this, user, then = std::move(done)](LoopServices& loop) {
     service_->post(
-        [then, rights = rights_of(loop.users().find(user), node_.table)] { then(rights); });
+        [then, rights = rights_of(loop.part<Users>().find(user), node_.table)] { then(rights); });
   });
 }
 

@@ -139,7 +139,7 @@ void HttpPort::scrape(Scraped done) {
   scrape_timer_.once(kScrapePatience);
   for (size_t number = 0; number < loops_.size(); ++number) {
     if (std::exchange(loops_[number].asked, true)) continue;
-    node_.loops.loop(number).post_task([this, number](ClientLoop& loop) {
+    node_.loops.loop(number).post_task([this, number](LoopServices& loop) {
       service_.post([this, number, stats = loop.collect_stats()] { loop_answered(number, stats); });
     });
   }

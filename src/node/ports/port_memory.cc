@@ -70,18 +70,19 @@ void PortMemory::close(const Holder& holder) {
   const Port& port = ports_[holder.slot];
   const std::optional<std::string> address = port.connections->evict(holder.session_id);
   if (!address) return;
-  node_.loops.loop(0).post_task(
-      [name = fmt::format("{} client {}", port.protocol, *address),
-       bytes = holder.bytes](ClientLoop& loop) { loop.memory().note_closed(name, bytes); });
+  node_.loops.loop(0).post_task([name = fmt::format("{} client {}", port.protocol, *address),
+                                 bytes = holder.bytes](LoopServices& loop) {
+    loop.part<MemoryShare>().note_closed(name, bytes);
+  });
 }
 
 void PortMemory::note_refusal(std::string_view protocol, size_t bytes) {
-  node_.loops.loop(0).post_task([protocol, bytes](ClientLoop& loop) {
+  node_.loops.loop(0).post_task([protocol, bytes](LoopServices& loop) {
     log_warning(
         "the {} port refuses a reply of at least {} bytes: it does not fit into "
         "server.max_pending_bytes",
         protocol, bytes);
-    ++loop.stats().closed_for_memory;
+    ++loop.part<LoopContext>().stats.closed_for_memory;
   });
 }
 

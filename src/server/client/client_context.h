@@ -11,13 +11,12 @@
 
 #include "command/executable.h"
 #include "command/spec.h"
+#include "server/client/loop_services.h"
 #include "server/client/scheduler/scheduler.h"
 #include "server/client_memory.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
-
-class ClientLoop;
 
 using command::is_null_reply;
 
@@ -55,7 +54,7 @@ class ClientContext {
  public:
   // What is the same for all commands of a loop.
   struct LoopParts {
-    ClientLoop& loop;
+    LoopServices& loop;
     LoopContext& context;
     Scheduler& scheduler;
   };
@@ -65,7 +64,7 @@ class ClientContext {
       : session_(session), parts_(parts), reply_(reply), request_(request) {}
 
   Session& session() { return session_; }
-  ClientLoop& loop() { return parts_.loop; }
+  LoopServices& loop() { return parts_.loop; }
   NodeServices& node() { return parts_.context.node; }
   const Config& config() const { return parts_.context.config(); }
   resp::ReplyWriter& reply() { return reply_; }

@@ -118,8 +118,11 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::L
                       }),
       queued_events_max_(config().watch.event_queue_size),
       queued_event_bytes_max_(log_memory_of(config()).event_bytes) {
+  offer(context_, context_.sessions, tracking_, *cluster_, reader_, memory_, migrations_, monitors_,
+        output_limits_, scheduler_, streams_, subscribers_, dispatch_->transactions(), users_,
+        wind_down_);
   loops.enrol(context_);
-  loops.enrol(*this);
+  loops.enrol<LoopServices>(*this);
   loops.enrol(monitors_);
   loops.enrol(subscribers_);
   loops.enrol(tracking_.redirects());
@@ -144,10 +147,6 @@ void ClientLoop::stop() {
   if (!thread_.joinable()) return;
   events().stop();
   thread_.join();
-}
-
-Transactions& ClientLoop::transactions() {
-  return dispatch_->transactions();
 }
 
 // Messages
@@ -362,21 +361,28 @@ void ClientLoop::on_closed(Session& session) {
 
 // Regular work
 
+// Each step makes work only for later steps, so that nothing waits for another turn.
 void ClientLoop::finish_turn() {
+  // 1. What follows must see the newest permissions.
   users_.refresh();
+  // 2. Continue the commands and deliveries that had to wait. They may read, write and publish.
   pacing_.finish_turn();
   memory_.check();
   subscribers_.run_held();
   subscribers_.catch_up();
   scheduler_.retry_woken();
   streams_.finish_turn();
+  // 3. Send what those have left for others: invalidations, the pops of waiters, messages, and
+  // reports to the cluster. Pops and reports are writes.
   tracking_.finish_turn();
   tracking_.redirects().finish_turn();
   blocked_writes_.finish_turn();
   cluster_->finish_turn();
   users_.finish_turn();
+  // 4. One batch takes all writes of the turn, and one question serves all reads that wait.
   if (!writes_.finish_turn()) events().look_again();
   read_points_.finish_turn();
+  // 5. Nothing reads any more, so the view is released.
   dispatch_->finish_turn();
   reader_.finish_turn();
   report_activity();
@@ -407,7 +413,7 @@ void ClientLoop::housekeeping() {
   read_points_.look_after();
   wind_down_.look_after();
   blocked_writes_.look_after();
-  transactions().tick();
+  dispatch_->transactions().tick();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   notice_foreign_ids();

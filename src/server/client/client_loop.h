@@ -23,6 +23,7 @@
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/client/long_reads.h"
+#include "server/client/loop_services.h"
 #include "server/client/memory_share.h"
 #include "server/client/messages/left_messages.h"
 #include "server/client/migrations.h"
@@ -43,9 +44,11 @@ namespace kvorum::server {
 
 class ClusterShare;
 class Dispatch;
-class Transactions;
 
-class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::Host {
+class ClientLoop final : public Stage,
+                         public LoopServices,
+                         private LoopMailbox,
+                         private ReadPoints::Host {
  public:
   // With a driver, the loop is stepped and starts no thread.
   ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::LoopDriver* driver = nullptr);
@@ -56,7 +59,6 @@ class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::
   void stop();
 
   // Messages, from any thread.
-  using Task = std::function<void(ClientLoop&)>;
   using Events = std::shared_ptr<const replica::LiveEvents>;
   struct Accepted {
     net::Socket socket;
@@ -86,48 +88,26 @@ class ClientLoop final : public Stage, private LoopMailbox, private ReadPoints::
                                std::function<void()>, Accepted, EventsSkipped, Executed,
                                std::unique_ptr<LongRead>>;
   void post(Message message) { mailbox_.post(std::move(message)); }
-  void post_task(Task task) {
-    post_call([this, run = std::move(task)] { run(*this); });
-  }
   // These post only what somebody on this loop needs.
   void post_events(Events events);
   void post_executed(uint64_t batch, const std::vector<command::ReachedRevision>& reached);
   void post_applied(raft::Index index);
 
   uint32_t number() const { return context_.number; }
-  NodeServices& node() { return context_.node; }
+  NodeServices& node() const { return context_.node; }
   net::EventLoop& events() { return context_.events; }
-  WindDown& wind_down() { return wind_down_; }
 
   // For the loop's thread only, from here on.
   Monotonic now() const override { return context_.now(); }
   const Config& config() const { return context_.config(); }
   SessionTable& sessions() { return context_.sessions; }
-  LoopStats& stats() { return context_.stats; }
-  LocalReader& reader() { return reader_; }
-  WriteBatcher& writes() { return writes_; }
-  Transactions& transactions();
-  OutputLimits& output_limits() { return output_limits_; }
-  MemoryShare& memory() { return memory_; }
-  Users& users() { return users_; }
-  ClusterShare& cluster() { return *cluster_; }
-  Scheduler& scheduler() { return scheduler_; }
-  Subscribers& subscribers() { return subscribers_; }
-  Monitors& monitors() { return monitors_; }
-  ClientTracking& tracking() { return tracking_; }
-  StreamReads& streams() { return streams_; }
-  Migrations& migrations() { return migrations_; }
-
   // A session of the host program. It does not count towards server.max_clients.
   Session& add_embedded(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id);
   // A session of the data port without a socket, for the simulation.
   Session& add_local(std::shared_ptr<net::LocalPeer> peer, uint64_t session_id);
-  // The counters, and what is counted only on request.
-  LoopStats collect_stats();
-  // CONFIG RESETSTAT.
-  void reset_stats();
-  // Returns a session to the state of a new connection (RESET).
-  void reset(Session& session);
+  LoopStats collect_stats() override;
+  void reset_stats() override;
+  void reset(Session& session) override;
 
   bool drain() override;
 

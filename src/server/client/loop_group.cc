@@ -36,8 +36,8 @@ ClientLoop& LoopGroup::add(NodeServices& node, net::LoopDriver* driver) {
   channel_ = std::make_unique<LoopChannel>(
       LoopChannel::Member{node.peers, node.clock, node.identity.node, node.identity.run},
       [this](raft::NodeId from, Note note) { heard(from, std::move(note)); });
-  messages_ =
-      std::make_unique<MessageExchange>(node, *this, loop.events().waker(), loop.subscribers());
+  messages_ = std::make_unique<MessageExchange>(node, *this, loop.events().waker(),
+                                                loop.part<Subscribers>());
   loop.events().host(*messages_);
   return loop;
 }
@@ -51,9 +51,9 @@ bool LoopGroup::wind_down(Monotonic now, std::chrono::milliseconds timeout) {
   if (!wind_down_until_) {
     // By then every write has a reply, if only an error.
     wind_down_until_ = now + std::min(timeout, kWindDownMax) + kWindDownSending;
-    post_all([](ClientLoop& loop) { loop.wind_down().begin(); });
+    post_all([](LoopServices& loop) { loop.part<WindDown>().begin(); });
   }
-  if (std::ranges::all_of(loops_, [](const auto& loop) { return loop->wind_down().done(); })) {
+  if (std::ranges::all_of(loops_, [](const auto& loop) { return loop->part<WindDown>().done(); })) {
     return messages_are_out() || now >= *wind_down_until_;
   }
   if (now < *wind_down_until_) return false;
@@ -137,8 +137,9 @@ void LoopGroup::from_peer(raft::NodeId from, peer::LoopMessage message) {
 void LoopGroup::heard(raft::NodeId from, Note note) {
   if (note.kind == NoteKind::kMessages) return messages_->post_packet(from, std::move(note.body));
   if (note.kind == NoteKind::kReads) {
-    return loops_[0]->post_task([news = std::move(note.body)](ClientLoop& loop) {
-      loop.node().state.key_uses.hear(news, loop.reader().now(loop.now()));
+    return loops_[0]->post_task([news = std::move(note.body)](LoopServices& loop) {
+      loop.node().state.key_uses.hear(news,
+                                      loop.part<LocalReader>().now(loop.part<LoopContext>().now()));
     });
   }
   if (note.kind != NoteKind::kWaiters && note.kind != NoteKind::kRedirects) {
@@ -156,8 +157,8 @@ void LoopGroup::heard(raft::NodeId from, Note note) {
 }
 
 void LoopGroup::announce(std::string channel, std::string message) {
-  post_all([channel = std::move(channel), message = std::move(message)](ClientLoop& loop) {
-    loop.subscribers().announce(channel, message);
+  post_all([channel = std::move(channel), message = std::move(message)](LoopServices& loop) {
+    loop.part<Subscribers>().announce(channel, message);
   });
 }
 
@@ -166,7 +167,7 @@ void LoopGroup::slow(replica::SlowNote note) {
     notes_queued_.fetch_sub(1);
     return;
   }
-  loops_[0]->post_task([this, note = std::move(note)](ClientLoop& loop) {
+  loops_[0]->post_task([this, note = std::move(note)](LoopServices& loop) {
     notes_queued_.fetch_sub(1);
     loop.node().diagnostics.add(note, loop.config());
   });

@@ -47,20 +47,13 @@ class LoopGroup final : public Loops {
   // The same for a socket that carries the commands of an HTTP client, or of the DNS port.
   void accept_relayed(net::Fd socket, const net::Endpoints& client, const PortPolicy& port);
 
-  void post_all(ClientLoop::Task task) { post_to_each(std::move(task)); }
+  void post_all(LoopServices::Task task) { post_to_each(std::move(task)); }
   LoopChannel& channel() override { return *channel_; }
   MessageExchange& messages() override { return *messages_; }
   // Any thread, also before start().
   void from_peer(raft::NodeId from, peer::LoopMessage message);
   // Sends a message to the subscribers with PortPolicy::hears_announcements. Any thread.
   void announce(std::string channel, std::string message);
-
-  // See Loops::collect().
-  template <class Answer>
-  void gather(ClientLoop& asker, std::function<Answer(ClientLoop&)> ask,
-              std::function<void(std::vector<Answer>)> finish) {
-    collect(asker.number(), std::move(ask), std::move(finish));
-  }
 
   void batch_done(uint32_t loop, replica::BatchOutcome outcome) override;
   void batch_executed(uint32_t loop, uint64_t batch,

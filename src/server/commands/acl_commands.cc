@@ -8,13 +8,15 @@
 #include "command/introspection/categories.h"
 #include "command/parse.h"
 #include "config/read_file.h"
-#include "server/client/client_loop.h"
+#include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/dispatch/dispatcher.h"
 #include "server/client/settings/configured_users.h"
 #include "server/client/text.h"
+#include "server/client/users.h"
 #include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -49,7 +51,7 @@ void acl_setuser(ClientContext& client, Args args) {
   // Only here are names checked. All nodes apply the rules again, to the user as it is then.
   // Configured users may name the commands of modules, and were checked when they were read.
   const bool is_configured = client.session().port->prepares;
-  Users& users = client.loop().users();
+  Users& users = client.loop().part<Users>();
   const Result<acl::User> user = acl::changed_by(users.current(args[2]), *rules,
                                                  is_configured ? nullptr : &client.node().table);
   if (!user) return client.reply().error(user.error().message);
@@ -66,32 +68,32 @@ void acl_deluser(ClientContext& client, Args args) {
   if (std::ranges::find(names, acl::kDefaultUser) != names.end()) {
     return client.reply().error("ERR The 'default' user cannot be removed");
   }
-  client.loop().users().change(client, "REMOVE", names);
+  client.loop().part<Users>().change(client, "REMOVE", names);
 }
 
 void acl_load(ClientContext& client, Args) {
   // Redis refuses it for `user` lines. A member may have lines that never applied.
-  if (client.loop().config().acl.file.empty() && !client.loop().users().are_shared()) {
+  if (client.config().acl.file.empty() && !client.loop().part<Users>().are_shared()) {
     return client.reply().error(kNoUsersFile);
   }
   const Result<acl::StoredUsers> users =
-      read_configured_users(client.loop().config(), client.node().table);
+      read_configured_users(client.config(), client.node().table);
   if (!users)
     return client.reply().error(fmt::format("ERR {}. No user was changed", users.error().message));
   if (users->empty()) return client.reply().error(kNoUsersFile);
   std::vector<std::string> words;
   for (const auto& [name, user] : *users) words.push_back(user);
-  ClusterSettings& settings = client.loop().cluster().settings();
-  client.loop().users().change(client, "REPLACE", words, [&settings, loaded = *users] {
+  ClusterSettings& settings = client.loop().part<ClusterShare>().settings();
+  client.loop().part<Users>().change(client, "REPLACE", words, [&settings, loaded = *users] {
     settings.note_loaded_users(loaded);
   });
 }
 
 void acl_save(ClientContext& client, Args) {
-  const std::string path = client.loop().config().acl.file;
+  const std::string path = client.config().acl.file;
   if (path.empty()) return client.reply().error(kNoUsersFile);
   std::string text;
-  for (const auto& [name, user] : client.loop().users().stored()) {
+  for (const auto& [name, user] : client.loop().part<Users>().stored()) {
     text.append(acl::line_of(acl::decode_user(user))).append("\n");
   }
   // The node would not start with a file that it cannot read.
@@ -101,7 +103,7 @@ void acl_save(ClientContext& client, Args) {
         "selector ends with ')'");
   }
   Status saved = replace_file(path, text);
-  if (saved) saved = client.loop().cluster().settings().note_saved_users();
+  if (saved) saved = client.loop().part<ClusterShare>().settings().note_saved_users();
   saved ? client.reply().ok() : client.reply().error("ERR " + saved.error().message);
 }
 
@@ -120,7 +122,7 @@ void write_selector_fields(const acl::Selector& selector, bool with_databases,
 
 void acl_getuser(ClientContext& client, Args args) {
   resp::ReplyWriter& reply = client.reply();
-  const std::shared_ptr<const Account> account = client.loop().users().find(args[2]);
+  const std::shared_ptr<const Account> account = client.loop().part<Users>().find(args[2]);
   if (account == nullptr) return reply.null();
   const acl::User& user = account->user;
   const acl::Rules flags = user.flags();
@@ -143,7 +145,7 @@ void acl_getuser(ClientContext& client, Args args) {
 
 template <bool kWithRules>
 void acl_list(ClientContext& client, Args) {
-  const Users::Accounts& accounts = client.loop().users().all();
+  const Users::Accounts& accounts = client.loop().part<Users>().all();
   client.reply().array(accounts.size());
   for (const auto& [name, account] : accounts)
     client.reply().bulk(kWithRules ? acl::line_of(account->user) : name);
@@ -172,7 +174,7 @@ void acl_dryrun(ClientContext& client, Args args) {
   resp::ReplyWriter& reply = client.reply();
   Session pretended;
   pretended.login.authenticated = true;
-  pretended.account = client.loop().users().find(args[2]);
+  pretended.account = client.loop().part<Users>().find(args[2]);
   if (pretended.account == nullptr)
     return reply.error(fmt::format("ERR User '{}' not found", args[2]));
   const Args call = args.subspan(3);
@@ -181,7 +183,7 @@ void acl_dryrun(ClientContext& client, Args args) {
   const std::string malformed = client.node().table.refusal(spec, call);
   if (!malformed.empty()) return reply.error(malformed);
   const std::optional<acl::Denial> denial =
-      client.loop().users().check(pretended, *spec, call, client.session().database);
+      client.loop().part<Users>().check(pretended, *spec, call, client.session().database);
   // As in Redis, options are not tried.
   if (!denial || denial->reason == acl::Denial::Reason::kSortOption) return reply.ok();
   reply.bulk(denial->text(args[2], true));

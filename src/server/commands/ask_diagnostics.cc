@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "server/client/client_context.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -11,8 +11,8 @@ void answer_from_diagnostics(ClientContext& client,
                              std::function<void(Diagnostics&, resp::ReplyWriter&)> write) {
   NodeServices& node = client.node();
   if (client.loop().number() == 0) return write(node.diagnostics, client.reply());
-  node.loops.loop(0).post_task(
-      [responder = client.reply_later(), write = std::move(write)](ClientLoop& loop) {
+  client.loop().all().post_to<LoopServices>(
+      0, [responder = client.reply_later(), write = std::move(write)](LoopServices& loop) {
         responder.reply([&](resp::ReplyWriter& reply) { write(loop.node().diagnostics, reply); });
       });
 }

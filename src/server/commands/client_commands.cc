@@ -11,10 +11,11 @@
 #include "command/parse.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "server/client/client_context.h"
+#include "server/client/scheduler/scheduler.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -56,8 +57,8 @@ void client_setinfo(ClientContext& client, Args args) {
 
 // All waiting connections check again whether they are paused.
 void look_again(ClientContext& client) {
-  client.node().loops.post_all(
-      [](ClientLoop& loop) { loop.scheduler().wake_all(Awaited::kEndOfPause); });
+  client.loop().all().post_to_each<LoopServices>(
+      [](LoopServices& loop) { loop.part<Scheduler>().wake_all(Awaited::kEndOfPause); });
 }
 
 // As in Redis, a second pause may change what is paused and extend the pause, but never shorten it.
@@ -265,8 +266,8 @@ void client_consul(ClientContext& client, Args) {
     return client.reply().error("ERR CLIENT CONSUL needs a connection to the client port");
   }
   client.loop().post_task([&node = client.node(), reference = client.session().reference(),
-                           responder = client.reply_later()](ClientLoop& loop) {
-    Session* session = loop.sessions().find(reference);
+                           responder = client.reply_later()](LoopServices& loop) {
+    Session* session = loop.part<SessionTable>().find(reference);
     if (session == nullptr || session->connection->closing()) return;
     if (session->closing) return session->close_when_flushed();
     net::Connection& connection = *session->connection;

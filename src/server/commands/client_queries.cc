@@ -12,13 +12,15 @@
 #include "base/parse_number.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
+#include "server/client/client_context.h"
 #include "server/client/client_filter.h"
 #include "server/client/client_lines.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
 #include "server/client/text.h"
+#include "server/client/users.h"
+#include "server/client/wind_down.h"
 #include "server/commands/client_commands.h"
+#include "server/node_services.h"
 #include "server/topology/topology.h"
 
 namespace kvorum::server {
@@ -63,13 +65,13 @@ std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
 // Replies with the lines of `ids`, or of all clients that match. Those of other members count too.
 void reply_lines(ClientContext& client, const ClientFilter& filter,
                  std::optional<std::vector<int64_t>> ids, AskingClient who) {
-  auto look = [filter, who](ClientLoop& loop) {
+  auto look = [filter, who](LoopServices& loop) {
     Lines lines;
-    loop.sessions().for_each([&](Session& session) {
+    loop.part<SessionTable>().for_each([&](Session& session) {
       const bool asks = session.id == who.id;
       if (asks && filter.skips_asker().value_or(false)) return;
-      if (!filter.matches(session, loop.now(), asks)) return;
-      lines.emplace(session.id, client_line(session, loop.now(), who));
+      if (!filter.matches(session, loop.part<LoopContext>().now(), asks)) return;
+      lines.emplace(session.id, client_line(session, loop.part<LoopContext>().now(), who));
     });
     return lines;
   };
@@ -84,9 +86,9 @@ void reply_lines(ClientContext& client, const ClientFilter& filter,
       const std::string text = joined_lines(std::move(answers), others, ids, responder.bytes_max());
       responder.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
     };
-    loop.node().loops.gather<Lines>(loop, look, finish);
+    loop.all().collect<LoopServices, Lines>(loop.number(), look, finish);
   };
-  client.loop().cluster().surveys().ask_others(client.session(), question, look_here);
+  client.loop().part<ClusterShare>().surveys().ask_others(client.session(), question, look_here);
 }
 
 bool share_one_host(const Topology& topology) {
@@ -96,9 +98,9 @@ bool share_one_host(const Topology& topology) {
 }
 
 Result<ClientFilter> parse_client_filter(ClientContext& client, Args options) {
-  const uint32_t databases = client.loop().config().server.databases;
+  const uint32_t databases = client.config().server.databases;
   return ClientFilter::parse(options, databases, [&client](std::string_view name) {
-    return client.loop().users().find(name) != nullptr;
+    return client.loop().part<Users>().find(name) != nullptr;
   });
 }
 
@@ -122,8 +124,9 @@ void client_list(ClientContext& client, Args args) {
 }
 
 void client_info(ClientContext& client, Args args) {
-  client.reply().verbatim("txt", client_line(client.session(), client.loop().now(),
-                                             asker(client, "client|info", args)));
+  client.reply().verbatim("txt",
+                          client_line(client.session(), client.loop().part<LoopContext>().now(),
+                                      asker(client, "client|info", args)));
 }
 
 void client_kill(ClientContext& client, Args args) {
@@ -132,14 +135,15 @@ void client_kill(ClientContext& client, Args args) {
   const Result<ClientFilter> parsed =
       parse_client_filter(client, by_address_alone ? Args(of_address) : args.subspan(2));
   if (!parsed) return client.reply().error(parsed.error().message);
-  const bool kills_itself = !parsed->skips_asker().value_or(true) &&
-                            parsed->matches(client.session(), client.loop().now(), true);
-  auto kill = [filter = *parsed, self = client.session().id](ClientLoop& loop) {
+  const bool kills_itself =
+      !parsed->skips_asker().value_or(true) &&
+      parsed->matches(client.session(), client.loop().part<LoopContext>().now(), true);
+  auto kill = [filter = *parsed, self = client.session().id](LoopServices& loop) {
     int64_t killed = 0;
-    loop.sessions().for_each([&](Session& session) {
+    loop.part<SessionTable>().for_each([&](Session& session) {
       if (session.id == self || session.connection->closed()) return;
-      if (!filter.matches(session, loop.now())) return;
-      loop.wind_down().expel(session);
+      if (!filter.matches(session, loop.part<LoopContext>().now())) return;
+      loop.part<WindDown>().expel(session);
       ++killed;
     });
     return killed;
@@ -166,11 +170,12 @@ void client_kill(ClientContext& client, Args args) {
     const auto question = [filter](std::chrono::seconds delay) {
       return SurveyWords{survey::kKill, filter.older_than(delay).encode()};
     };
-    if (everywhere) return loop.cluster().surveys().ask_until_answered(question, add_others);
+    if (everywhere)
+      return loop.part<ClusterShare>().surveys().ask_until_answered(question, add_others);
     if (static_cast<size_t>(killed) >= named) return answer(killed);
-    loop.cluster().surveys().ask_others(question({}), add_others);
+    loop.part<ClusterShare>().surveys().ask_others(question({}), add_others);
   };
-  client.node().loops.gather<int64_t>(client.loop(), kill, finish);
+  client.loop().all().collect<LoopServices, int64_t>(client.loop().number(), kill, finish);
   if (kills_itself) client.close_after_reply();
 }
 

@@ -8,8 +8,9 @@
 #include "command/acl/permissions.h"
 #include "command/parse.h"
 #include "resp/growing_array.h"
-#include "server/client/client_loop.h"
+#include "server/client/client_context.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/topology/topology.h"
 #include "state/keyspace.h"
 

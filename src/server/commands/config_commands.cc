@@ -10,13 +10,13 @@
 #include "config/options.h"
 #include "server/client/auditing.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
 #include "server/client/settings/configured_users.h"
 #include "server/client/settings/option_settings.h"
 #include "server/client/text.h"
+#include "server/client/users.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -28,7 +28,7 @@ using command::CommandSpec;
 
 void config_get(ClientContext& client, Args args) {
   auto found = client.node().settings.get(args.subspan(2));
-  client.loop().cluster().settings().show(found);
+  client.loop().part<ClusterShare>().settings().show(found);
   client.reply().map(found.size());
   for (const auto& [name, value] : found) {
     client.reply().bulk(name);
@@ -63,10 +63,12 @@ class OptionChange {
     if (!changed) return tl::unexpected(changed.error());
     command::Settings wanted = named_settings(pairs_, *changed);
     if (wanted.contains(command::setting::kPassword)) {
-      const Status holds = client.loop().users().check_requirepass(changed->server.requirepass);
+      const Status holds =
+          client.loop().part<Users>().check_requirepass(changed->server.requirepass);
       if (!holds) return tl::unexpected(holds.error());
     }
-    return client.loop().cluster().settings().to_be_logged(client.session(), std::move(wanted));
+    return client.loop().part<ClusterShare>().settings().to_be_logged(client.session(),
+                                                                      std::move(wanted));
   }
 
   // Sets the node's options if all has gone well so far, so that CONFIG REWRITE saves no value
@@ -87,27 +89,27 @@ class OptionChange {
 
 void change_cluster(ClientContext& client, std::shared_ptr<const OptionChange> change,
                     const command::Settings& wanted) {
-  ClientLoop& loop = client.loop();
+  LoopServices& loop = client.loop();
   Session& session = client.session();
   const bool changes_users = wanted.contains(command::setting::kPassword);
   if (changes_users && session.login.recent != nullptr) session.login.recent->changes_users = true;
   const auto applied = [&loop, changes_users, change = std::move(change),
                         responder = client.reply_later()](const std::string& reply) {
-    Session* const caller = loop.sessions().find(responder.request().session);
-    if (changes_users && caller != nullptr) loop.users().change_answered(*caller, reply);
+    Session* const caller = loop.part<SessionTable>().find(responder.request().session);
+    if (changes_users && caller != nullptr) loop.part<Users>().change_answered(*caller, reply);
     const Status logged =
         reply.starts_with('-') ? fail("{}", reply.substr(1, reply.size() - 3)) : ok();
     const auto answer = [responder, status = change->finish(loop.node().settings, logged)] {
       responder.reply([&status](resp::ReplyWriter& writer) { write_status(status, writer); });
     };
-    logged ? loop.cluster().settings().spread(answer) : answer();
+    logged ? loop.part<ClusterShare>().settings().spread(answer) : answer();
   };
-  loop.cluster().settings().change(session, wanted, applied);
+  loop.part<ClusterShare>().settings().change(session, wanted, applied);
 }
 
 void config_set(ClientContext& client, Args args) {
   if (args.size() % 2 != 0) return client.reply().error("ERR syntax error");
-  Users& users = client.loop().users();
+  Users& users = client.loop().part<Users>();
   if (users.logs_in_by_setting(client.session(), *client.node().table.find(args), args) &&
       !users.log_in(client.session(), command::acl::kDefaultUser, args.back())) {
     return client.reply().error(kLoginRequired);
@@ -145,7 +147,7 @@ config::UserLines current_user_lines(const Users& users, const Config& config) {
 // lines stay, because they may have edits that wait for its next start.
 Status rewrite_options(ClientContext& client) {
   const NodeServices& node = client.node();
-  const Users& users = client.loop().users();
+  const Users& users = client.loop().part<Users>();
   Config config = *node.settings.snapshot();
   const bool writes_users = config.redis.has_conf && config.acl.file.empty() &&
                             users.knows_the_cluster() && !users.are_shared();
@@ -155,13 +157,13 @@ Status rewrite_options(ClientContext& client) {
     return fail("ERR Rewriting config file: a start would refuse {}", readable.error().message);
   }
   if (Status written = node.settings.rewrite(config.redis.users); !written) return written;
-  const Status noted = client.loop().cluster().settings().note_saved_users();
+  const Status noted = client.loop().part<ClusterShare>().settings().note_saved_users();
   return noted ? ok() : fail("ERR {}", noted.error().message);
 }
 
 void config_rewrite(ClientContext& client, Args args) {
   const Status status = rewrite_options(client);
-  if (status) client.loop().cluster().settings().note_rewrite();
+  if (status) client.loop().part<ClusterShare>().settings().note_rewrite();
   const AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kOption,
                                args, {});
   status ? audited.note("changed") : audited.note_error(status.error().message);
@@ -171,14 +173,15 @@ void config_rewrite(ClientContext& client, Args args) {
 void config_resetstat(ClientContext& client, Args) {
   client.node().state.evicted_keys.store(0);
   Responder responder = client.reply_later();
-  auto forget = [](ClientLoop& loop) {
+  auto forget = [](LoopServices& loop) {
     loop.reset_stats();
     return char{};
   };
   // Not bool: the elements of a vector of bool share bytes, and several loops write to them.
-  client.node().loops.gather<char>(client.loop(), forget, [responder](const std::vector<char>&) {
-    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
-  });
+  client.loop().all().collect<LoopServices, char>(
+      client.loop().number(), forget, [responder](const std::vector<char>&) {
+        responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
+      });
 }
 
 void config_help(ClientContext& client, Args) {

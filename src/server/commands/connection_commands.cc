@@ -6,11 +6,14 @@
 #include "command/parse.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
+#include "server/client/delivery/subscribers.h"
 #include "server/client/hello.h"
 #include "server/client/text.h"
+#include "server/client/users.h"
+#include "server/client/wind_down.h"
 #include "server/command_limits.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -32,9 +35,9 @@ void ping(ClientContext& client, Args args) {
   }
   if (session.port->ping_syncs) {
     // As a task, it comes after the events that the applier has posted.
-    client.loop().post_task([slot = session.slot, id = session.id](ClientLoop& loop) {
-      Session* watcher = loop.sessions().find(slot, id);
-      if (watcher != nullptr) loop.subscribers().feed().mark_progress(*watcher, false);
+    client.loop().post_task([slot = session.slot, id = session.id](LoopServices& loop) {
+      Session* watcher = loop.part<SessionTable>().find(slot, id);
+      if (watcher != nullptr) loop.part<Subscribers>().feed().mark_progress(*watcher, false);
     });
   }
   if (args.size() == 2) return client.reply().bulk(args[1]);
@@ -47,9 +50,9 @@ void echo(ClientContext& client, Args args) {
 
 void auth(ClientContext& client, Args args) {
   if (args.size() > 3) return client.reply().error("ERR syntax error");
-  Users& users = client.loop().users();
+  Users& users = client.loop().part<Users>();
   // Clients of a node that has the option still send it after the cluster has removed the password.
-  const bool has_option = !client.loop().config().server.requirepass.empty();
+  const bool has_option = !client.config().server.requirepass.empty();
   if (args.size() == 2 && !uses_port_password(client.session()) && !has_option &&
       users.find(command::acl::kDefaultUser)->user.any_password) {
     return client.reply().error(
@@ -67,7 +70,7 @@ void auth(ClientContext& client, Args args) {
 void select(ClientContext& client, Args args) {
   const std::optional<int32_t> index = command::parse_int(args[1], client.reply());
   if (!index) return;
-  if (!is_database(client.loop().config(), *index))
+  if (!is_database(client.config(), *index))
     return client.reply().error(command::errors::kNoDatabase);
   client.session().database = static_cast<uint32_t>(*index);
   client.reply().ok();
@@ -89,14 +92,14 @@ void readonly(ClientContext& client, Args) {
 }
 
 void readwrite(ClientContext& client, Args) {
-  client.session().choose_consistency(client.loop().config().reads.default_consistency,
-                                      std::nullopt);
+  client.session().choose_consistency(client.config().reads.default_consistency, std::nullopt);
   client.reply().ok();
 }
 
 void greet(ClientContext& client, Args args) {
-  ClientLoop& loop = client.loop();
-  hello(client, args, loop.users(), [&] { return loop.wind_down().show_role(client.session()); });
+  LoopServices& loop = client.loop();
+  hello(client, args, loop.part<Users>(),
+        [&] { return loop.part<WindDown>().show_role(client.session()); });
 }
 
 constexpr LocalFamily kFast{"connection", "@fast @connection", command::kFlagFast};

@@ -14,12 +14,14 @@
 #include "command/shared/versions.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
+#include "server/client/local_reader.h"
 #include "server/client/read_rules.h"
 #include "server/client/text.h"
+#include "server/client/waiting/stream_reads.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
+#include "server/node_services.h"
+#include "server/session/output_limits.h"
 #include "server/watch/stream_id.h"
 #include "server/watch/watch_channel.h"
 #include "state/database.h"
@@ -41,7 +43,7 @@ std::optional<std::string> target_of(ClientContext& client, std::string_view nam
         "glob>): use one for each");
     return std::nullopt;
   }
-  if (!client.loop().config().watch.enabled) {
+  if (!client.config().watch.enabled) {
     client.reply().error("ERR watches are switched off here (watch.enabled)");
     return std::nullopt;
   }
@@ -51,7 +53,7 @@ std::optional<std::string> target_of(ClientContext& client, std::string_view nam
 }
 
 EventId last_change(ClientContext& client) {
-  return client.loop().reader().view().applied_state().history.last;
+  return client.loop().part<LocalReader>().view().applied_state().history.last;
 }
 
 // For a range whose argument `start` stands for the id `first`: the id after which the history must
@@ -64,8 +66,8 @@ std::optional<EventId> needed_from(std::string_view start, EventId first) {
 // The maximum size of the entries in one reply. It is well below the limit at which the connection
 // would be closed, and at most the maximum size of a request or of any other reply.
 size_t reply_bytes_max(ClientContext& client) {
-  const uint64_t closed_at = client.loop().output_limits().of(client.session()).hard_bytes;
-  const Config& config = client.loop().config();
+  const uint64_t closed_at = client.loop().part<OutputLimits>().of(client.session()).hard_bytes;
+  const Config& config = client.config();
   const uint64_t most = std::min(config.server.max_command_bytes, pending_bytes_max_of(config) / 2);
   return closed_at == 0 ? most : std::min(most, closed_at / 2);
 }
@@ -106,12 +108,12 @@ void range(ClientContext& client, Args args) {
   if (!target) return;
   if (most <= 0) return client.reply().null_array();
   if (extras.previous)
-    extras.versioned = command::read_versioned_keys(client.loop().reader().view());
+    extras.versioned = command::read_versioned_keys(client.loop().part<LocalReader>().view());
   const EventId through = std::min(*to, last_change(client));
   const std::optional<EventId> needed = needed_from(start, *from);
   HistoryScan scan = kBack ? HistoryScan::backward(*from, through, needed)
                            : HistoryScan::forward(id_before(*from), through, needed);
-  client.loop().streams().start(
+  client.loop().part<StreamReads>().start(
       client, std::move(scan),
       std::make_unique<RangeQuestion>(client.session(), *target, static_cast<uint64_t>(most),
                                       reply_bytes_max(client), extras));
@@ -121,8 +123,9 @@ template <class Question>
 void ask_about_all(ClientContext& client, std::string_view name) {
   const std::optional<std::string> target = target_of(client, name);
   if (!target) return;
-  client.loop().streams().start(client, HistoryScan::forward({}, last_change(client), std::nullopt),
-                                std::make_unique<Question>(client.session(), *target));
+  client.loop().part<StreamReads>().start(
+      client, HistoryScan::forward({}, last_change(client), std::nullopt),
+      std::make_unique<Question>(client.session(), *target));
 }
 
 void xlen(ClientContext& client, Args args) {
@@ -228,9 +231,10 @@ std::optional<EventId> needed_by(const std::vector<ReadName>& names, Args ids) {
 bool check_reached(ClientContext& client, EventId id) {
   const bool up_to_date = client.session().consistency != Consistency::kEventual ||
                           lease_covers_view(client.node().state, client.node().clock);
-  const storage::AppliedState& state = client.loop().reader().view().applied_state();
+  const storage::AppliedState& state = client.loop().part<LocalReader>().view().applied_state();
   if (!up_to_date || !is_beyond(id, state)) return true;
-  client.reply().error(compacted_error(client.loop().reader().view(), client.session().database));
+  client.reply().error(
+      compacted_error(client.loop().part<LocalReader>().view(), client.session().database));
   return false;
 }
 
@@ -245,7 +249,7 @@ void xread(ClientContext& client, Args args) {
   auto question =
       std::make_unique<ReadQuestion>(std::move(names), request.most, reply_bytes_max(client));
   if (!check_reached(client, question->newest_start())) return;
-  StreamReads& streams = client.loop().streams();
+  StreamReads& streams = client.loop().part<StreamReads>();
   const Session& session = client.session();
   // A transaction never waits.
   if (!request.block_ms || session.running) {

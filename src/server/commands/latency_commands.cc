@@ -8,11 +8,10 @@
 
 #include "base/letter_case.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
-#include "server/client/loop_group.h"
 #include "server/client/text.h"
 #include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -75,7 +74,7 @@ void latency_graph(ClientContext& client, Args args) {
 }
 
 void latency_doctor(ClientContext& client, Args) {
-  const uint64_t threshold_ms = client.loop().config().latency.monitor_threshold_ms;
+  const uint64_t threshold_ms = client.config().latency.monitor_threshold_ms;
   answer_from_diagnostics(client,
                           [threshold_ms](Diagnostics& diagnostics, resp::ReplyWriter& reply) {
                             reply.verbatim("txt", diagnostics.latency().report(threshold_ms));
@@ -123,8 +122,8 @@ std::set<const CommandSpec*> chosen_rows(const command::CommandTable& table, Arg
 void latency_histogram(ClientContext& client, Args args) {
   auto rows = chosen_rows(client.node().table, args.subspan(2));
   Responder responder = client.reply_later();
-  client.node().loops.gather<LoopStats>(
-      client.loop(), [](ClientLoop& loop) { return loop.collect_stats(); },
+  client.loop().all().collect<LoopServices, LoopStats>(
+      client.loop().number(), [](LoopServices& loop) { return loop.collect_stats(); },
       [responder, rows = std::move(rows)](std::vector<LoopStats> loops) {
         LoopStats all;
         for (const LoopStats& stats : loops) all.add(stats);

@@ -5,8 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "server/client/client_loop.h"
+#include "server/client/client_context.h"
+#include "server/client/local_reader.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/process_memory.h"
 #include "state/database.h"
 #include "state/key_store.h"
@@ -34,7 +36,7 @@ void memory_stats(ClientContext& client, Args /*args*/) {
   const uint64_t resident = process_memory("VmRSS");
   const uint64_t peak = std::max(used, process_memory("VmHWM"));
   const uint64_t data = std::min(used, client.node().store.stats().cache_bytes_used);
-  const uint64_t keys = keys_in_all_databases(client.loop().reader());
+  const uint64_t keys = keys_in_all_databases(client.loop().part<LocalReader>());
   const auto ratio = [](uint64_t part, uint64_t whole) {
     return whole == 0 ? 0.0 : static_cast<double>(part) / static_cast<double>(whole);
   };
@@ -70,7 +72,7 @@ void memory_stats(ClientContext& client, Args /*args*/) {
 void memory_doctor(ClientContext& client, Args /*args*/) {
   // Code, stacks and the allocator's caches are resident without being allocated.
   constexpr uint64_t kUnallocatedBytesUsual = 64 << 20;
-  const Config& config = client.loop().config();
+  const Config& config = client.config();
   const uint64_t used = allocated_bytes();
   const uint64_t resident = process_memory("VmRSS");
   std::string findings;

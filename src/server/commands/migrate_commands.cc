@@ -6,9 +6,10 @@
 
 #include "command/parse.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
+#include "server/client/migrations.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -88,7 +89,7 @@ void migrate(ClientContext& client, Args args) {
   std::optional<MigrationRequest> request = parse_migrate(args, client.reply());
   if (!request) return;
   request->database = client.session().database;
-  client.loop().migrations().start(client, *request);
+  client.loop().part<Migrations>().start(client, *request);
 }
 
 constexpr CommandSpec kMigrateRows[] = {

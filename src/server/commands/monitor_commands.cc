@@ -1,8 +1,9 @@
 // MONITOR.
 
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
+#include "server/client/monitors.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -14,7 +15,7 @@ void monitor(ClientContext& client, command::Args) {
     return client.reply().error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   }
   if (client.session().monitor) return;
-  client.loop().monitors().set(client.session(), true);
+  client.loop().part<Monitors>().set(client.session(), true);
   client.reply().ok();
 }
 

@@ -10,10 +10,12 @@
 #include "base/parse_number.h"
 #include "net/connection.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/delivery/subscribers.h"
+#include "server/client/local_reader.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
+#include "server/node_services.h"
 #include "server/watch/history_scan.h"
 #include "server/watch/state_transfer.h"
 #include "server/watch/watch_channel.h"
@@ -93,7 +95,7 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
     client.reply().error("ERR " + channel.error().message);
     return false;
   }
-  if (!client.loop().config().watch.enabled) {
+  if (!client.config().watch.enabled) {
     client.reply().error("ERR watches are switched off here (watch.enabled)");
     return false;
   }
@@ -104,7 +106,7 @@ bool fill_watch(ClientContext& client, Subscription& subscription) {
     client.reply().error("TRYAGAIN the user's permissions have changed; repeat FETCHALL");
     return false;
   }
-  storage::View& view = client.loop().reader().view();
+  storage::View& view = client.loop().part<LocalReader>().view();
   const storage::HistoryState& history = view.applied_state().history;
   if (channel->after && *channel->after < history_floor(view, client.session().database)) {
     client.reply().error(compacted_error(view, client.session().database));
@@ -130,7 +132,7 @@ std::string_view refusal(ClientContext& client, const std::vector<Subscription>&
   }
   if (bytes > session.port->subscription_bytes_max) return session.port->too_many_subscriptions;
   // What was allowed before remains allowed after the limits were lowered.
-  const Config::Server& limits = client.loop().config().server;
+  const Config::Server& limits = client.config().server;
   if (bytes > std::max<size_t>(limits.max_subscription_bytes, session.subscriptions.bytes)) {
     return "ERR too many subscriptions on one connection (server.max_subscription_bytes)";
   }
@@ -176,7 +178,7 @@ void subscribe(ClientContext& client, Args args) {
       if (is_new && added.watch && is_state_channel(name)) {
         added.state = std::make_shared<StateTransfer>(added);
       }
-      if (is_new) client.loop().subscribers().subscribe(added);
+      if (is_new) client.loop().part<Subscribers>().subscribe(added);
     }
     confirm(client, words(kKind).subscribed, &name, kKind);
   }
@@ -185,7 +187,7 @@ void subscribe(ClientContext& client, Args args) {
 void drop(ClientContext& client, SubscriptionKind kind, const std::string& name) {
   SessionSubscriptions::ByName& subscriptions = subscriptions_of(client.session(), kind);
   if (auto found = subscriptions.find(name); found != subscriptions.end()) {
-    client.loop().subscribers().unsubscribe(found->second);
+    client.loop().part<Subscribers>().unsubscribe(found->second);
     subscriptions.erase(found);
   }
   confirm(client, words(kind).unsubscribed, &name, kind);
@@ -207,15 +209,15 @@ void unsubscribe(ClientContext& client, Args args) {
 
 template <bool kShard>
 void publish(ClientContext& client, Args args) {
-  const std::string_view refused = channel_refusal(args[1], client.loop().config());
+  const std::string_view refused = channel_refusal(args[1], client.config());
   if (!refused.empty()) return client.reply().error(refused);
   size_t elsewhere = 0;
   if (client.node().state.has_peers.load(std::memory_order_relaxed)) {
     // First, so that whoever is counted had subscribed before the message arrives.
-    elsewhere = client.loop().cluster().receivers_elsewhere(args[1], kShard);
+    elsewhere = client.loop().part<ClusterShare>().receivers_elsewhere(args[1], kShard);
   }
-  client.loop().cluster().publisher().publish(&client, client.loop().subscribers(),
-                                              {args[1], args[2], kShard}, elsewhere);
+  client.loop().part<ClusterShare>().publisher().publish(&client, client.loop().part<Subscribers>(),
+                                                         {args[1], args[2], kShard}, elsewhere);
 }
 
 template <bool kShard>
@@ -230,7 +232,7 @@ void pubsub_channels(ClientContext& client, Args args) {
       for (const std::string& name : all) reply.bulk(name);
     });
   };
-  client.loop().cluster().surveys().ask_all(
+  client.loop().part<ClusterShare>().surveys().ask_all(
       client.session(), {survey::kChannels, kShard ? "1" : "0", pattern}, finish);
 }
 
@@ -242,7 +244,7 @@ void pubsub_numsub(ClientContext& client, Args args) {
   const std::set<std::string_view> distinct(args.begin() + 2, args.end());
   SurveyWords question{survey::kSubscribers, kShard ? "1" : "0"};
   for (const std::string_view channel : distinct) question.emplace_back(channel);
-  client.loop().cluster().surveys().ask_all(
+  client.loop().part<ClusterShare>().surveys().ask_all(
       client.session(), question,
       [responder = client.reply_later(), channels](const SurveyWords& answers) {
         std::map<std::string_view, int64_t> counts;
@@ -260,7 +262,7 @@ void pubsub_numsub(ClientContext& client, Args args) {
 }
 
 void pubsub_numpat(ClientContext& client, Args) {
-  client.loop().cluster().surveys().ask_all(
+  client.loop().part<ClusterShare>().surveys().ask_all(
       client.session(), {survey::kPatterns},
       [responder = client.reply_later()](const SurveyWords& names) {
         responder.reply(

@@ -16,10 +16,10 @@
 #include "resp/decimal.h"
 #include "server/client/auditing.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/commands/archive_commands.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/leader_requests.h"
+#include "server/node_services.h"
 #include "server/peer_services.h"
 
 namespace kvorum::server {
@@ -156,7 +156,7 @@ void backup(ClientContext& client, Args args) {
     return client.reply().error("ERR expected RAFT BACKUP name [STALE]");
   }
   NodeServices& node = client.node();
-  const Config& config = client.loop().config();
+  const Config& config = client.config();
   // A proxy in front of the HTTP port would make every browser look local.
   const net::Connection& connection = *client.session().connection;
   const bool anywhere =

@@ -7,9 +7,9 @@
 
 #include "replica/snapshotter.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 #include "server/rdb/dump_saver.h"
 
 namespace kvorum::server {
@@ -76,8 +76,9 @@ void bgrewriteaof(ClientContext& client, Args) {
 // As in Redis, the node keeps running if it cannot write its files. It serves clients until then,
 // and writes the files once more at its end if they have changed the data.
 void save_and_shut_down(ClientContext& client, ShutdownMode mode) {
-  const auto on_loop = [mode, session = client.session().reference()](ClientLoop& loop) {
-    if (Session* asker = loop.sessions().find(session)) asker->departure.stops_node = true;
+  const auto on_loop = [mode, session = client.session().reference()](LoopServices& loop) {
+    if (Session* asker = loop.part<SessionTable>().find(session))
+      asker->departure.stops_node = true;
     loop.node().shutdown(mode);
   };
   client.node().dump_saver->prepare_finish(

@@ -11,12 +11,13 @@
 #include "net/connection.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
+#include "server/client/local_reader.h"
 #include "server/client/text.h"
+#include "server/client/wind_down.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/info.h"
+#include "server/node_services.h"
 #include "server/topology/replication.h"
 #include "state/database.h"
 #include "state/key_store.h"
@@ -32,21 +33,23 @@ void info(ClientContext& client, Args args) {
   InfoRequest request;
   for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower_case(arg));
   NodeServices& node = client.node();
-  if (shows_role(request)) request.topology = client.loop().wind_down().show_role(client.session());
+  if (shows_role(request))
+    request.topology = client.loop().part<WindDown>().show_role(client.session());
   // Counts from a view that was lost are still good enough to show.
-  static_cast<void>(client.loop().reader().look([&request](const command::DataView& view) {
-    const command::KeyStore keys(view);
-    request.databases.clear();
-    for (const uint32_t database : view.databases().in_use()) {
-      const command::Databases::Counts counts = keys.counts(database);
-      if (counts.keys != 0) request.databases.emplace_back(database, counts);
-    }
-  }));
-  request.caches = client.loop().cluster().settings().caches();
+  static_cast<void>(
+      client.loop().part<LocalReader>().look([&request](const command::DataView& view) {
+        const command::KeyStore keys(view);
+        request.databases.clear();
+        for (const uint32_t database : view.databases().in_use()) {
+          const command::Databases::Counts counts = keys.counts(database);
+          if (counts.keys != 0) request.databases.emplace_back(database, counts);
+        }
+      }));
+  request.caches = client.loop().part<ClusterShare>().settings().caches();
   request.database = client.session().database;
   Responder responder = client.reply_later();
-  node.loops.gather<LoopStats>(
-      client.loop(), [](ClientLoop& loop) { return loop.collect_stats(); },
+  client.loop().all().collect<LoopServices, LoopStats>(
+      client.loop().number(), [](LoopServices& loop) { return loop.collect_stats(); },
       [responder, request, &node](std::vector<LoopStats> loops) {
         LoopStats all;
         for (const LoopStats& stats : loops) all.add(stats);
@@ -64,7 +67,7 @@ void time(ClientContext& client, Args) {
 }
 
 void role(ClientContext& client, Args) {
-  const auto topology = client.loop().wind_down().show_role(client.session());
+  const auto topology = client.loop().part<WindDown>().show_role(client.session());
   write_role(*topology, client.node().state.applied_index.load(), client.reply());
 }
 
@@ -146,7 +149,7 @@ void module_help(ClientContext& client, Args) {
 
 // Whether DEBUG is allowed. Otherwise writes Redis' error.
 bool may_debug(ClientContext& client) {
-  const DebugCommand allowed = client.loop().config().server.enable_debug_command;
+  const DebugCommand allowed = client.config().server.enable_debug_command;
   const bool local = client.session().connection->peer_is_loopback();
   if (allowed == DebugCommand::kYes || (allowed == DebugCommand::kLocal && local)) return true;
   client.reply().error(

@@ -13,11 +13,11 @@
 #include "command/parse.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/loop_group.h"
+#include "server/client/delivery/client_tracking.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -135,16 +135,16 @@ std::string refusal(const TrackingState* state, const Request& request) {
   return overlap_of(state, request.prefixes);
 }
 
-void carry_out(ClientLoop& loop, Session& session, const Request& request,
+void carry_out(LoopServices& loop, Session& session, const Request& request,
                resp::ReplyWriter& reply) {
   if (!request.error.empty()) return reply.error(request.error);
   if (!request.on) {
-    loop.tracking().stop(session);
+    loop.part<ClientTracking>().stop(session);
     return reply.ok();
   }
   const std::string refused = refusal(session.tracking.get(), request);
   if (!refused.empty()) return reply.error(refused);
-  loop.tracking().start(session, request.options, request.prefixes);
+  loop.part<ClientTracking>().start(session, request.options, request.prefixes);
   reply.ok();
 }
 
@@ -167,34 +167,38 @@ struct ReceiverSearch {
   bool on_other_nodes = false;
 };
 
-void finish_search(ClientLoop& loop, const ReceiverSearch& search, std::optional<uint32_t> slot) {
-  Session* tracker = loop.sessions().find(search.tracker);
+void finish_search(LoopServices& loop, const ReceiverSearch& search, std::optional<uint32_t> slot) {
+  Session* tracker = loop.part<SessionTable>().find(search.tracker);
   if (tracker == nullptr) return;
   search.responder.reply([&](resp::ReplyWriter& reply) {
     carry_out(loop, *tracker, redirected(search.request, search.id, slot), reply);
   });
 }
 
-void search_other_nodes(ClientLoop& loop, const ReceiverSearch& search) {
-  const uint64_t relay = loop.tracking().redirects().new_relay_id();
+void search_other_nodes(LoopServices& loop, const ReceiverSearch& search) {
+  const uint64_t relay = loop.part<ClientTracking>().redirects().new_relay_id();
   const SurveyWords question{survey::kRedirect, std::to_string(search.id), std::to_string(relay)};
-  loop.cluster().surveys().ask_others(question, [&loop, search, relay](const SurveyWords& found) {
-    const auto slot = found.size() == 2 ? parse_number<uint32_t>(found[1]) : std::nullopt;
-    finish_search(loop, search, slot);
-    if (!slot) return;
-    const raft::NodeId node(parse_number<uint64_t>(found[0]).value_or(0));
-    loop.tracking().redirects().open_relay(relay, search.tracker, node, {*slot, search.id});
-  });
+  loop.part<ClusterShare>().surveys().ask_others(
+      question, [&loop, search, relay](const SurveyWords& found) {
+        const auto slot = found.size() == 2 ? parse_number<uint32_t>(found[1]) : std::nullopt;
+        finish_search(loop, search, slot);
+        if (!slot) return;
+        const raft::NodeId node(parse_number<uint64_t>(found[0]).value_or(0));
+        loop.part<ClientTracking>().redirects().open_relay(relay, search.tracker, node,
+                                                           {*slot, search.id});
+      });
 }
 
-void search_receiver(ClientLoop& here, const ReceiverSearch& search) {
-  here.node().loops.loop_of(search.id).post_task([&here, search](ClientLoop& there) {
-    const std::optional<uint32_t> slot = there.tracking().redirects().slot_of(search.id);
-    here.post_task([search, slot](ClientLoop& loop) {
-      if (slot || !search.on_other_nodes) return finish_search(loop, search, slot);
-      search_other_nodes(loop, search);
-    });
-  });
+void search_receiver(LoopServices& here, const ReceiverSearch& search) {
+  here.all().post_to<LoopServices>(
+      here.all().number_of(search.id), [&here, search](LoopServices& there) {
+        const std::optional<uint32_t> slot =
+            there.part<ClientTracking>().redirects().slot_of(search.id);
+        here.post_task([search, slot](LoopServices& loop) {
+          if (slot || !search.on_other_nodes) return finish_search(loop, search, slot);
+          search_other_nodes(loop, search);
+        });
+      });
 }
 
 void tracking(ClientContext& client, Args args) {
@@ -202,7 +206,8 @@ void tracking(ClientContext& client, Args args) {
   Session& session = client.session();
   if (request.redirect) {
     const auto id = static_cast<uint64_t>(*request.redirect);
-    const std::optional<uint32_t> slot = client.loop().tracking().redirects().slot_of(id);
+    const std::optional<uint32_t> slot =
+        client.loop().part<ClientTracking>().redirects().slot_of(id);
     if (!slot) {
       const bool on_other_nodes = may_reach_other_nodes(session);
       return search_receiver(client.loop(), {std::move(request), id, session.reference(),

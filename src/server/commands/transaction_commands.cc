@@ -1,9 +1,9 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/dispatch/transactions.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -20,7 +20,7 @@ void multi(ClientContext& client, Args) {
 }
 
 void exec(ClientContext& client, Args) {
-  client.loop().transactions().execute(client);
+  client.loop().part<Transactions>().execute(client);
 }
 
 void discard(ClientContext& client, Args) {
@@ -34,7 +34,7 @@ void watch(ClientContext& client, Args args) {
   if (client.session().transaction.open) {
     return client.reply().error("ERR WATCH inside MULTI is not allowed");
   }
-  client.loop().transactions().watch(client, args.subspan(1));
+  client.loop().part<Transactions>().watch(client, args.subspan(1));
 }
 
 void unwatch(ClientContext& client, Args) {

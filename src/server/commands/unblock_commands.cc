@@ -4,11 +4,11 @@
 
 #include "command/parse.h"
 #include "server/client/client_context.h"
-#include "server/client/client_loop.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/cluster/surveys.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -30,11 +30,11 @@ void client_unblock(ClientContext& client, Args args) {
   }
   const std::optional<int64_t> number = command::parse_integer(args[2], client.reply());
   if (!number) return;
-  if (unblock(client.loop().cluster().parts(), static_cast<uint64_t>(*number), how))
+  if (unblock(client.loop().part<ClusterShare>().parts(), static_cast<uint64_t>(*number), how))
     return client.reply().integer(1);
   const SurveyWords question{survey::kUnblock, std::to_string(*number),
                              how == Cancel::kError ? "1" : "0"};
-  client.loop().cluster().surveys().ask_all(
+  client.loop().part<ClusterShare>().surveys().ask_all(
       client.session(), question, [responder = client.reply_later()](const SurveyWords& unblocked) {
         responder.reply(
             [&](resp::ReplyWriter& reply) { reply.integer(unblocked.empty() ? 0 : 1); });

@@ -7,7 +7,9 @@
 
 #include "command/acl/permissions.h"
 #include "net/connection.h"
-#include "server/client/client_loop.h"
+#include "server/client/client_context.h"
+#include "server/client/local_reader.h"
+#include "server/node_services.h"
 #include "server/rdb/rdb_exporter.h"
 
 namespace kvorum::server {
@@ -20,7 +22,7 @@ bool may_download(const Session& session, const NodeServices& node) {
 // Owned by its session. The export ends with it.
 class RdbDownload {
  public:
-  RdbDownload(ClientLoop& loop, Session& session, std::shared_ptr<RdbExport> job)
+  RdbDownload(LoopServices& loop, Session& session, std::shared_ptr<RdbExport> job)
       : node_(loop.node()),
         session_(session),
         job_(std::move(job)),
@@ -66,7 +68,7 @@ class RdbDownload {
 
 void start_rdb_download(ClientContext& client) {
   Session& session = client.session();
-  ClientLoop& loop = client.loop();
+  LoopServices& loop = client.loop();
   if (!may_download(session, client.node())) {
     return client.reply().error("NOPERM an RDB file contains all keys: the user needs ~* or %R~*");
   }
@@ -77,11 +79,11 @@ void start_rdb_download(ClientContext& client) {
   const auto job = std::make_shared<RdbExport>();
   const auto download = std::make_shared<RdbDownload>(loop, session, job);
   job->functions_only = session.rdb.functions_only;
-  job->now = client.loop().reader().now(loop.now());
+  job->now = client.loop().part<LocalReader>().now(loop.part<LoopContext>().now());
   job->drained = net::Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   job->deliver = [&loop, weak = std::weak_ptr<RdbDownload>(download)](RdbExport::Part part,
                                                                       std::string bytes) {
-    loop.post_task([weak, part, data = std::move(bytes)](ClientLoop&) mutable {
+    loop.post_task([weak, part, data = std::move(bytes)](LoopServices&) mutable {
       if (const auto alive = weak.lock()) alive->receive(part, std::move(data));
     });
   };

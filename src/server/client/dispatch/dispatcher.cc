@@ -8,9 +8,7 @@
 #include "replica/members/feature_levels.h"
 #include "server/client/affected_requests.h"
 #include "server/client/disk_admission.h"
-#include "server/client/hello.h"
 #include "server/client/monitors.h"
-#include "server/client/settings/option_settings.h"
 #include "server/client/text.h"
 #include "server/client/transaction_reads.h"
 #include "server/client/users.h"
@@ -66,26 +64,16 @@ bool is_http(std::string_view name) {
   return same_word(name, "post") || same_word(name, "host:");
 }
 
-// A SELECT that was queued applies to the rest of the transaction.
-uint32_t database_of(const Session& session) {
-  return session.transaction.database.value_or(session.database);
-}
-
-bool concerns_messages(const Call& call) {
-  return changes_subscriptions(*call.spec) && std::ranges::none_of(call.args, is_watch_channel);
+Verdict close_http(Session& session) {
+  log_warning("client {} {} closed: it speaks HTTP, perhaps a cross-protocol attack", session.id,
+              session.info.address);
+  session.close_now();
+  return Verdict::kDone;
 }
 
 bool subscribes_to(bool (*is_channel)(std::string_view), const Session& session, const Call& call) {
   return may_watch(*call.spec) && session.port->serves_data() &&
          std::ranges::any_of(call.args, is_channel);
-}
-
-bool queues(const Session& session, const Call& call) {
-  return session.transaction.open && !call.spec->rules.never_queued;
-}
-
-bool logs_in(const Call& call) {
-  return call.is(Role::kAuth) || (call.is(Role::kHello) && call.args.size() > 2);
 }
 
 // Whether the command only begins once all earlier requests of its connection are answered. For
@@ -98,14 +86,6 @@ bool needs_empty_queue(const Session& session, const Call& call) {
 bool needs_read_point(const Session& session, const Call& call) {
   if (call.is(Role::kExec)) return session.transaction.open && !will_abort(session);
   return call.is(Role::kWatch) || reads_store(*call.spec) || needs_all_writes(call);
-}
-
-// Most joins take milliseconds. But commands that are made to work without a leader never wait for
-// one.
-bool waits_while_joining(const CommandSpec& spec, Consistency consistency) {
-  const bool is_eventual_read =
-      consistency == Consistency::kEventual && has_flag(spec, command::kFlagReadOnly);
-  return !is_eventual_read && spec.role != Role::kTakeover;
 }
 
 // A view of a damaged store is lost if it has to list keys, and does not know which exist.
@@ -146,37 +126,15 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
     return answers_.refuse(session, {nullptr, args}, command::unknown_command(args));
   }
   Call call{serves_data ? find_row(node_, args) : session.port->own_commands->find(args), args};
-  if (call.spec == nullptr && is_http(args[0])) {
-    log_warning("client {} {} closed: it speaks HTTP, perhaps a cross-protocol attack", session.id,
-                session.info.address);
-    session.close_now();
-    return Verdict::kDone;
-  }
-  if (session.login.certificate_pending && call.spec != nullptr) {
-    if (const std::optional<Verdict> held = await_certified_user(session, call)) return *held;
-  }
-  std::string error = refusal(session, call);
-  if (!error.empty()) {
-    if (call.is(Role::kExec)) error = abort_transaction(session, error);
-    return answers_.refuse(session, call, error);
+  if (call.spec == nullptr && is_http(args[0])) return close_http(session);
+  if (const auto held = gate_.identify(session, call)) return *held;
+  if (const std::string error = refusal(session, call); !error.empty()) {
+    return answers_.refuse(session, call,
+                           call.is(Role::kExec) ? abort_transaction(session, error) : error);
   }
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
-  if (waits_without_deadline(session, call)) {
-    session.deadlines.note_progress();
-    if (node_.state.loading.active()) return admission_.until_end_of_replay(session);
-    if (users_.are_preliminary() && session.input.command_end > session.read_point.granted_to) {
-      return admission_.until_read_point(session, call);
-    }
-  }
-  if (serves_data && must_wait_until_joined(session, call)) return wait_until_joined(session, call);
-  if (users_.are_outdated() && needs_newest_users(session, call)) {
-    return session.requests.empty() ? wait_for_state(session, call) : Verdict::kWait;
-  }
-  if (const auto denial = users_.check(session, *call.spec, args, database_of(session)))
-    return deny(session, call, *denial);
-  if (serves_data && needs_current_users(session, call)) {
-    return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
-  }
+  if (const auto held = hold_watch(session, call)) return *held;
+  if (const auto held = gate_.admit(session, call)) return *held;
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
   if (logs_in(call) || users_.logs_in_by_setting(session, *call.spec, args)) {
@@ -252,107 +210,6 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   return {};
 }
 
-Verdict Dispatcher::deny(Session& session, const Call& call, const command::acl::Denial& denial) {
-  const std::string& user = session.account->user.name;
-  users_.note_denial(session, user, denial);
-  const bool of_option = denial.reason == command::acl::Denial::Reason::kSortOption;
-  const std::string error = (of_option ? "ERR " : "NOPERM ") + denial.text(user);
-  session.watched.refused |= call.is(Role::kWatch);
-  return answers_.refuse(session, call,
-                         call.is(Role::kExec) ? abort_transaction(session, error) : error);
-}
-
-// A read point also shows that the node has the cluster's state.
-bool Dispatcher::must_wait_until_joined(const Session& session, const Call& call) const {
-  if (!users_.are_preliminary() || session.input.command_end <= session.read_point.granted_to) {
-    return false;
-  }
-  // Unless the node's own options have a password, there is nothing to compare a login with.
-  const bool has_password =
-      call.is(Role::kAuth) || (call.is(Role::kHello) && hello_credentials(call.args));
-  return !call.spec->rules.while_joining || (has_password && !users_.are_protected(session));
-}
-
-Verdict Dispatcher::wait_until_joined(Session& session, const Call& call) {
-  if (!session.requests.empty()) return Verdict::kWait;
-  if (!waits_while_joining(*call.spec, session.consistency)) {
-    const std::string stale = staleness(session, node_.state, node_.clock);
-    return answers_.refuse(session, call, stale.empty() ? replica::kStillJoining : stale);
-  }
-  return wait_for_state(session, call);
-}
-
-// The commands that a joining node answers reveal no data, and show why this node lags. A takeover
-// is refused while there is a leader.
-bool Dispatcher::needs_newest_users(const Session& session, const Call& call) const {
-  // Such a node serves no data, and its operator must be able to log in to see why.
-  const bool joining = users_.are_preliminary();
-  return session.port->login == PortPolicy::Login::kUsers &&
-         session.input.command_end > session.read_point.granted_to && !call.is(Role::kTakeover) &&
-         (!call.spec->rules.while_joining || (logs_in(call) && !joining));
-}
-
-Verdict Dispatcher::wait_for_state(Session& session, const Call& call) {
-  // Clients do not repeat a subscription that has failed, so it waits as long as a leader answers.
-  if (concerns_messages(call) && !session.input.ended && session.read_point.answered) {
-    session.deadlines.note_progress();
-  }
-  const Verdict verdict = admission_.until_read_point(session, call);
-  // Clients that ignore a failed SELECT would go on in the wrong database.
-  session.closing |= verdict == Verdict::kDone && call.is(Role::kSelect);
-  return verdict;
-}
-
-// Whether the command must wait for a read point, because this node's users may be outdated. A node
-// that has just started must not pass on the writes of strangers. A user that was just created on
-// another node must be able to log in.
-bool Dispatcher::needs_current_users(const Session& session, const Call& call) const {
-  if (session.input.command_end <= session.read_point.granted_to) return false;
-  // Another member may just have been given this password (Users::logs_in_by_setting).
-  if (session.login.recent != nullptr &&
-      sets_setting(*call.spec, call.args, command::setting::kPassword) &&
-      users_.shares_password() && !queues(session, call) && can_learn_of_users(session)) {
-    return true;
-  }
-  if (!logs_in(call)) {
-    if (!session.login.provisional || queues(session, call)) return false;
-    return call.spec->rules.needs == command::Needs::kLeader || call.is(Role::kExec) ||
-           is_write(*call.spec) || call.is(Role::kChangesUsers) ||
-           sets_setting(*call.spec, call.args);
-  }
-  if (call.is(Role::kAuth) && call.args.size() == 2) {
-    return can_learn_of_users(session) &&
-           (!users_.are_protected(session) ||
-            !users_.is_right(session, command::acl::kDefaultUser, call.args[1]));
-  }
-  const size_t name_at = call.is(Role::kAuth) ? 1 : 3;
-  return call.args.size() > name_at + 1 && can_learn_of_users(session) &&
-         !users_.is_right(session, call.args[name_at], call.args[name_at + 1]);
-}
-
-// Whether a read point could bring users that this node lacks.
-bool Dispatcher::can_learn_of_users(const Session& session) const {
-  const ReadPoint& point = session.read_point;
-  return node_.state.leader_id.load() != 0 && !node_.state.loading.active() &&
-         session.input.command_end > std::max(point.granted_to, session.deadlines.expired_to) &&
-         !lease_covers_view(node_.state, node_.clock);
-}
-
-// The certificate names no user that this node knows, but the cluster may have one. Clients give
-// up after NOAUTH, so a node that cannot tell yet asks them to try again.
-std::optional<Verdict> Dispatcher::await_certified_user(Session& session, const Call& call) {
-  if (can_learn_of_users(session)) {
-    return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
-  }
-  if (users_.knows_the_cluster() && !users_.are_preliminary()) {
-    users_.give_up_certificate(session);
-  } else if (must_authenticate(session) && !logs_in(call)) {
-    return answers_.refuse(session, call,
-                           "LOADING this node does not have the cluster's users yet; try again");
-  }
-  return std::nullopt;
-}
-
 // Libraries do not repeat a subscription that has failed, and their program would keep its old copy
 // of the keys. So a watch waits for the state, or for the end of a replay, whose changes are old.
 // The node's own clients do repeat it.
@@ -361,6 +218,16 @@ bool Dispatcher::waits_without_deadline(const Session& session, const Call& call
                        call) &&
          !session.input.ended && !session.transaction.open && !session.port->of_node &&
          !session.port->in_process;
+}
+
+std::optional<Verdict> Dispatcher::hold_watch(Session& session, const Call& call) {
+  if (!waits_without_deadline(session, call)) return std::nullopt;
+  session.deadlines.note_progress();
+  if (node_.state.loading.active()) return admission_.until_end_of_replay(session);
+  if (users_.are_preliminary() && session.input.command_end > session.read_point.granted_to) {
+    return admission_.until_read_point(session, call);
+  }
+  return std::nullopt;
 }
 
 bool Dispatcher::paused(const Session& session, const Call& call) const {

@@ -9,8 +9,8 @@
 #include "command/qualified_command.h"
 #include "server/client/dispatch/script_commands.h"
 #include "server/client/dispatch/transactions.h"
+#include "server/client/dispatch/user_gate.h"
 #include "server/client/renamed_commands.h"
-#include "state/denial.h"
 
 namespace kvorum::server {
 
@@ -36,6 +36,7 @@ class Dispatcher {
         answers_(answers),
         admission_(admission),
         users_(users),
+        gate_(context.node, answers, admission, users),
         monitors_(monitors),
         moves_(moves),
         to_(routes),
@@ -49,15 +50,8 @@ class Dispatcher {
  private:
   // Why the session's current state forbids the command; empty if it may run.
   std::string refusal(const Session& session, const Call& call) const;
-  std::optional<Verdict> await_certified_user(Session& session, const Call& call);
-  bool can_learn_of_users(const Session& session) const;
-  Verdict deny(Session& session, const Call& call, const command::acl::Denial& denial);
-  bool must_wait_until_joined(const Session& session, const Call& call) const;
-  Verdict wait_until_joined(Session& session, const Call& call);
-  bool needs_newest_users(const Session& session, const Call& call) const;
-  Verdict wait_for_state(Session& session, const Call& call);
-  bool needs_current_users(const Session& session, const Call& call) const;
   bool waits_without_deadline(const Session& session, const Call& call) const;
+  std::optional<Verdict> hold_watch(Session& session, const Call& call);
   bool paused(const Session& session, const Call& call) const;
   bool pauses_as_write(const Call& call) const;
   Verdict wait_while_paused(Session& session, const Call& call);
@@ -73,6 +67,7 @@ class Dispatcher {
   Answers& answers_;
   Admission& admission_;
   Users& users_;
+  UserGate gate_;
   Monitors& monitors_;
   MoveChains& moves_;
   const Routes to_;
