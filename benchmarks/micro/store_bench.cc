@@ -110,21 +110,21 @@ void BM_GetMiss(benchmark::State& state) {
   reader->end();
   state.SetItemsProcessed(state.iterations());
 }
-void BM_Picture(benchmark::State& state) {
+void BM_View(benchmark::State& state) {
   auto reader = filled().store().new_reader();
   for (auto _ : state) {
     benchmark::DoNotOptimize(&reader->begin());
     reader->end();
   }
 }
-void BM_PictureOfOneGet(benchmark::State& state) {
+void BM_ViewOfOneGet(benchmark::State& state) {
   auto reader = filled().store().new_reader();
   for (auto _ : state) {
     benchmark::DoNotOptimize(reader->begin().get(filled().any_key()));
     reader->end();
   }
 }
-void BM_PictureWithAppliedState(benchmark::State& state) {
+void BM_ViewWithAppliedState(benchmark::State& state) {
   auto reader = filled().store().new_reader();
   for (auto _ : state) {
     View& view = reader->begin();
@@ -135,9 +135,9 @@ void BM_PictureWithAppliedState(benchmark::State& state) {
 }
 BENCHMARK(BM_GetHit);
 BENCHMARK(BM_GetMiss);
-BENCHMARK(BM_Picture);
-BENCHMARK(BM_PictureOfOneGet);
-BENCHMARK(BM_PictureWithAppliedState);
+BENCHMARK(BM_View);
+BENCHMARK(BM_ViewOfOneGet);
+BENCHMARK(BM_ViewWithAppliedState);
 
 void BM_Walk1000(benchmark::State& state) {
   auto reader = filled().store().new_reader();

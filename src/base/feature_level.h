@@ -50,7 +50,7 @@ class FeatureLevel {
   constexpr bool has_users() const { return number_ >= 5; }
 
   // Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
-  constexpr bool has_early_keys_kept() const { return number_ >= 6; }
+  constexpr bool has_legacy_keys_kept() const { return number_ >= 6; }
   // SCAN's cursors are exact in a double.
   constexpr bool has_short_cursors() const { return number_ >= 6; }
 
@@ -152,7 +152,8 @@ constexpr FeatureLevel first_level_with(bool (FeatureLevel::*has_feature)() cons
 inline constexpr FeatureLevel kDataTypes = first_level_with(&FeatureLevel::has_data_types);
 inline constexpr FeatureLevel kScripts = first_level_with(&FeatureLevel::has_scripts);
 inline constexpr FeatureLevel kUsers = first_level_with(&FeatureLevel::has_users);
-inline constexpr FeatureLevel kEarlyKeysKept = first_level_with(&FeatureLevel::has_early_keys_kept);
+inline constexpr FeatureLevel kLegacyKeysKept =
+    first_level_with(&FeatureLevel::has_legacy_keys_kept);
 inline constexpr FeatureLevel kAnySize = first_level_with(&FeatureLevel::has_any_size);
 inline constexpr FeatureLevel kRedis8 = first_level_with(&FeatureLevel::has_redis8);
 inline constexpr FeatureLevel kOneServer = first_level_with(&FeatureLevel::has_one_server);

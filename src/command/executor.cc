@@ -131,7 +131,7 @@ bool scripts_end_part(Keyspace& keys) {
 void apply_configuration(storage::Transaction& transaction,
                          const raft::Configuration& configuration) {
   const FeatureLevel level = transaction.applied_state().configuration->level;
-  if (!level.has_early_keys_kept() && configuration.level.has_early_keys_kept()) {
+  if (!level.has_legacy_keys_kept() && configuration.level.has_legacy_keys_kept()) {
     KeyStore keys(transaction);
     keys.upgrade();
     keys.save();
@@ -216,7 +216,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   const uint64_t items_done = transaction.applied_state().items_done;
   uint64_t revision = transaction.applied_state().revision;
   const bool has_one_meter = transaction.applied_state().configuration->level.has_one_meter();
-  meter_ = has_one_meter ? &one_meter_ : &early_meter_;
+  meter_ = has_one_meter ? &one_meter_ : &legacy_meter_;
   Keyspace keys(meter_->begin(transaction, entry.stamp), entry.stamp,
                 entry.id.index.value() + items_done, reader.value_bytes_max(), events, history_);
   begin_part(transaction, keys, replies != nullptr);
@@ -402,7 +402,7 @@ bool Executor::run_commands(const ItemId& id, Keyspace& keys, resp::ReplyWriter&
     return true;
   }
   std::string error;
-  const bool is_judged = meter_ == &early_meter_ || !is_only_in_log();
+  const bool is_judged = meter_ == &legacy_meter_ || !is_only_in_log();
   if (is_judged) meter_->begin_write();
   if (const auto* command = std::get_if<BatchCommand>(&item_)) {
     run_command(keys, command->args, reply.buffer(), reply.protocol(), replies != nullptr);

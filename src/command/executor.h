@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "command/batch.h"
-#include "command/early_meter.h"
+#include "command/legacy_meter.h"
 #include "command/lookahead.h"
 #include "command/riders.h"
 #include "command/table.h"
@@ -189,7 +189,7 @@ class Executor {
   uint64_t sort_bytes_ = kSortBytesMin;
   HistoryRecorder history_;
   Meter one_meter_;
-  EarlyMeter early_meter_{history_};
+  LegacyMeter legacy_meter_{history_};
   Meter* meter_ = nullptr;  // one of these, for the current part
   CacheKeeper caches_;
   KeyUses* uses_ = nullptr;

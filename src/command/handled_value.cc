@@ -54,7 +54,7 @@ uint64_t value_bytes(Keyspace& keys, std::string_view key, const HandledValue& h
   const bool few = handled.selected && keys.feature_level().has_any_size();
   const uint64_t elements = std::min(large->count, few ? kSelectedElements : handled.elements_max);
   const bool pops =
-      type == storage::ValueType::kZset && handled.elements_max <= kEarlySizeLimits.popped_max;
+      type == storage::ValueType::kZset && handled.elements_max <= kLegacySizeLimits.popped_max;
   return elements * (pops ? scored_element_bytes(keys, record->value) : kElementBytes);
 }
 

@@ -12,7 +12,7 @@ namespace kvorum::command {
 
 // Versions that end at level 4 or 5 take all keys as qualified, and do not say so in their batches.
 bool has_plain_keys(const BatchReader& batch, FeatureLevel level) {
-  return !batch.says_qualified() && (!level.has_databases() || level.has_early_keys_kept());
+  return !batch.says_qualified() && (!level.has_databases() || level.has_legacy_keys_kept());
 }
 
 void qualify_keys(const CommandTable& table, BatchItem& item, std::deque<std::string>& keys) {

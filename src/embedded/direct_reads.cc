@@ -7,9 +7,9 @@
 #include "base/standard_numbers.h"
 #include "command/executable.h"
 #include "command/qualified_command.h"
-#include "server/client/local_reader.h"
-#include "server/client/read_rules.h"
 #include "server/command_limits.h"
+#include "server/reads/local_reader.h"
+#include "server/reads/read_rules.h"
 #include "state/database.h"
 #include "state/keyspace.h"
 

@@ -66,7 +66,7 @@ bool Link::ended() {
 // The caller holds the lock.
 void Link::schedule() {
   if (end_ || scheduled_) return;
-  loop_->post_task([self = shared_from_this()](server::ClientLoop&) { self->feed_connection(); });
+  loop_->post_task([self = shared_from_this()](server::LoopServices&) { self->feed_connection(); });
   scheduled_ = true;
 }
 
@@ -157,8 +157,8 @@ std::shared_ptr<Link> Links::open(LinkOptions options, Link::Listener listener) 
   open_.insert(link);
   const uint64_t id = loops_->next_session_id();
   link->loop_ = &loops_->loop_of(id);
-  link->loop_->post_task([link, id, options](server::ClientLoop& loop) {
-    server::Session& session = loop.add_embedded(link, id);
+  link->loop_->post_task([link, id, options](server::LoopServices&) {
+    server::Session& session = link->loop_->add_embedded(link, id);
     session.database = options.database;
     session.choose_consistency(options.consistency, std::nullopt);
     link->connection_ = session.connection;

@@ -7,8 +7,8 @@
 #include "client/error.h"
 #include "command/parse.h"
 #include "replica/members/feature_levels.h"
-#include "server/client/read_rules.h"
 #include "server/command_limits.h"
+#include "server/reads/read_rules.h"
 #include "server/topology/topology.h"
 #include "state/database.h"
 
@@ -84,7 +84,7 @@ tl::expected<const CommandSpec*, Outcome> Operations::find(command::Args words) 
   if (words.empty()) return refuse("ERR the command is empty");
   const CommandSpec* spec = command::is_qualified(words[0]) ? nullptr : node_.table.find(words);
   std::string error = node_.table.refusal(spec, words);
-  if (error.empty()) error = replica::too_early(*spec, words, node_.state);
+  if (error.empty()) error = replica::level_refusal(*spec, words, node_.state);
   if (!error.empty()) return refuse(std::move(error));
   if (changes_connection(*spec)) {
     return refuse(

@@ -32,12 +32,12 @@
 #include "node/recovery/force_new_cluster.h"
 #include "node/start_check.h"
 #include "raft/configuration.h"
-#include "server/client/cluster/surveys.h"
-#include "server/client/renamed_commands.h"
-#include "server/client/settings/configured_users.h"
+#include "server/client/cluster/scatter_gather.h"
+#include "server/client/users/renamed_commands.h"
 #include "server/commands/command_rows.h"
 #include "server/rdb/dump_saver.h"
 #include "server/rdb/rdb_exporter.h"
+#include "server/settings/configured_users.h"
 #include "server/topology/topology_tracker.h"
 
 namespace kvorum::server {
@@ -296,7 +296,7 @@ void Node::make_stages(raft::Recovered recovered, const replica::Incarnation& in
   applier_ =
       std::make_unique<replica::Applier>(*store_, table_, clock_, state_, loops_, write_host_);
   applier_->limit_events(log_memory_of(config_).event_bytes);
-  if (!state_.read_only.load()) applier_->allow_early_execution();
+  if (!state_.read_only.load()) applier_->allow_speculation();
   applier_->set_sort_bytes(std::max(command::kSortBytesMin, config_.storage.cache_bytes / 8));
   applier_->pause_with([this] { disk_.wait_for_room(); });
   write_host_.host(*applier_);
@@ -419,7 +419,7 @@ Status Node::run(bool handle_signals) {
   peers_->start();
   tick_timer_ = std::make_unique<net::Timer>(control_, [this] { tick(); });
   tick_timer_->every(std::chrono::milliseconds(config_.raft.tick_ms));
-  disk_timer_ = std::make_unique<net::Timer>(control_, [this] { look_after_disk(); });
+  disk_timer_ = std::make_unique<net::Timer>(control_, [this] { maintain_disk(); });
   disk_timer_->every(kDiskPeriod);
   look_timer_ = std::make_unique<net::Timer>(control_, [this] {
     peers_->post_look();
@@ -431,7 +431,7 @@ Status Node::run(bool handle_signals) {
   look_timer_->every(kLookPeriod);
   ready_timer_ = std::make_unique<net::Timer>(control_, [this] { become_ready(); });
   ready_timer_->every(kReadyPeriod);
-  look_after_disk();
+  maintain_disk();
   raft_->post(replica::RaftStage::Tick{});
   if (http_) http_->start();
   if (registry_thread_) registry_thread_->start();
@@ -475,7 +475,7 @@ void Node::hand_over() {
   // In a takeover no write can succeed, so only replies that are on their way are waited for.
   const std::chrono::milliseconds patience(
       takeover ? 0 : settings_.snapshot()->server.request_timeout_ms);
-  if (!loops_started_ || loops_.wind_down(clock_.monotonic(), patience)) control_.stop();
+  if (!loops_started_ || loops_.drain_connections(clock_.monotonic(), patience)) control_.stop();
 }
 
 void Node::tick() {
@@ -509,7 +509,7 @@ storage::StoreStats Node::measure_disk() {
   return disk_.measure(*store_, settings_.snapshot()->storage.min_free_bytes, !gave_up_store_);
 }
 
-void Node::look_after_disk() {
+void Node::maintain_disk() {
   const std::shared_ptr<const Config> config = settings_.snapshot();
   Config::Storage options = config->storage;
   options.checkpoint_log_bytes = log_memory_of(*config).replayed_bytes;
@@ -532,7 +532,7 @@ void Node::look_after_disk() {
 void Node::shut_down() {
   notify_service_manager("STOPPING=1");
   disk_.begin_to_stop();
-  applier_->end_early_execution();
+  applier_->stop_speculating();
   applier_->stop_waiting();
   tick_timer_.reset();
   // The applier may be waiting for a write-back that has no room.
@@ -546,7 +546,7 @@ void Node::shut_down() {
   if (consul_) consul_->close();
   checker_.reset();
   listeners_.clear();
-  early_sockets_.clear();
+  pending_sockets_.clear();
   if (preparation_) preparation_->cancel();
   preparation_.reset();
   loops_.stop();

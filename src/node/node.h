@@ -41,7 +41,7 @@
 #include "replica/scrubber.h"
 #include "replica/snapshotter.h"
 #include "replica/space_reclaimer.h"
-#include "server/client/long_reads.h"
+#include "server/client/dispatch/long_reads.h"
 #include "server/client/loop_group.h"
 #include "server/node_services.h"
 #include "server/rdb/redis_files.h"
@@ -120,7 +120,7 @@ class Node {
   void note_feature_level();
   void save_feature_level();
   storage::StoreStats measure_disk();
-  void look_after_disk();
+  void maintain_disk();
   void become_ready();
   bool awaits_level() const;
   bool caught_up() const;
@@ -214,7 +214,7 @@ class Node {
   std::unique_ptr<net::Timer> disk_timer_;
   std::unique_ptr<net::Timer> look_timer_;
   // Accepted before the node was open to clients.
-  std::vector<std::pair<net::Socket, const PortPolicy*>> early_sockets_;
+  std::vector<std::pair<net::Socket, const PortPolicy*>> pending_sockets_;
   std::atomic<bool> loops_started_{false};
   bool is_open_to_clients_ = false;
   Preparation::Work preparing_work_;

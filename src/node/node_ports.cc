@@ -124,7 +124,7 @@ void Node::accept(net::Fd fd, bool tls, const PortPolicy& port) {
   net::Socket socket(std::move(fd), tls ? certificates_.for_clients().get() : nullptr);
   loops_.clients().fetch_add(1);
   if (is_open_to_clients_) return loops_.accept(std::move(socket), port);
-  early_sockets_.emplace_back(std::move(socket), &port);
+  pending_sockets_.emplace_back(std::move(socket), &port);
 }
 
 }  // namespace kvorum::server

@@ -140,7 +140,7 @@ void Node::start_loops() {
 void Node::open_to_clients() {
   start_loops();
   is_open_to_clients_ = true;
-  for (auto& [socket, port] : std::exchange(early_sockets_, {})) {
+  for (auto& [socket, port] : std::exchange(pending_sockets_, {})) {
     loops_.accept(std::move(socket), *port);
   }
 }

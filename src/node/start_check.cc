@@ -20,9 +20,9 @@
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
 #include "replica/disk_watch.h"
-#include "server/client/renamed_commands.h"
-#include "server/client/settings/configured_users.h"
+#include "server/client/users/renamed_commands.h"
 #include "server/commands/command_rows.h"
+#include "server/settings/configured_users.h"
 
 namespace kvorum::server {
 

@@ -124,15 +124,15 @@ void Applier::handle_inbox() {
       is_overdue = true;
     } else {
       apply(entries_);
-      take_back_early();
+      abort_speculation();
       install(std::get<Install>(message));
       installs_.fetch_sub(1);
     }
   }
   inbox_.clear();
   apply(entries_);
-  if (is_overdue) take_back_early();
-  if (proposed && may_execute_early(*proposed)) execute_early(*std::move(proposed));
+  if (is_overdue) abort_speculation();
+  if (proposed && may_speculate(*proposed)) speculate(*std::move(proposed));
   state_.executing.end();
   lengthy_.fetch_sub(lengthy);
 }
@@ -141,8 +141,8 @@ void Applier::handle_inbox() {
 void Applier::apply(std::vector<CommittedEntry>& entries) {
   if (state_.rebuild_from.load(std::memory_order_relaxed) != 0) return skip(entries);
   if (!entries.empty() && note_commit_) note_commit_(entries.back().entry->id);
-  if (!entries.empty()) settle_early(entries.front().entry->id);
-  // Do not execute entries that a snapshot contains, or that were executed early.
+  if (!entries.empty()) settle_speculation(entries.front().entry->id);
+  // Do not execute entries that a snapshot contains, or that were executed speculatively.
   const raft::Index applied(state_.applied_index.load(std::memory_order_relaxed));
   std::erase_if(entries, [applied](const CommittedEntry& committed) {
     return committed.entry->id.index <= applied;
@@ -317,7 +317,7 @@ std::optional<Applier::Attempt> Applier::execute_some(Chunk entries,
                                                       Round& round, bool brief) {
   using command::Executed;
   command::EventBatch* const events = round.wants_events ? &round.live.events : nullptr;
-  headroom_.begin(is_inbox_lengthy_ && !brief && !early_);
+  headroom_.begin(is_inbox_lengthy_ && !brief && !speculation_);
   Attempt done;
   uint64_t bytes_max = kTransactionBytes;
   for (uint64_t bytes = 0; done.entries < entries.size() && bytes < bytes_max;) {
@@ -509,7 +509,7 @@ void Applier::publish(const Published& after) {
   state_.evicted_keys.fetch_add(tally.evicted, std::memory_order_relaxed);
   const command::Caches& caches = after.caches;
   state_.has_cache.store(caches.rules.has_cache(), std::memory_order_relaxed);
-  state_.caches_need_upkeep.store(caches.needs_upkeep(), std::memory_order_relaxed);
+  state_.caches_need_maintenance.store(caches.needs_maintenance(), std::memory_order_relaxed);
   state_.key_uses.follow(caches.rules, caches.keys_with_policy(after.key_count), after.stamp);
   state_.first_deadline.store(after.first_deadline, std::memory_order_relaxed);
   state_.feature_level.store(after.feature_level, std::memory_order_relaxed);

@@ -67,19 +67,19 @@ class Applier final : public Stage {
   // restarts and executes the later entries.
   void post_rebuild(Snapshot snapshot, Completion done);
 
-  // Early execution (applier_early.cc). Allow it before the first entry is posted, and only if the
-  // store's views show nothing of an open transaction.
-  void allow_early_execution() { executes_early_.store(true); }
+  // Speculative execution (applier_speculation.cc). Allow it before the first entry is posted, and
+  // only if the store's views show nothing of an open transaction.
+  void allow_speculation() { speculates_.store(true); }
   // For any thread, before the ticks end. Others may be waiting for the open transaction.
-  void end_early_execution();
+  void stop_speculating();
   // For the raft stage: this entry is likely to be committed next.
   void post_proposed(CommittedEntry proposed);
-  // For the raft stage. An early execution that has lasted for a whole tick is rolled back.
+  // For the raft stage. An speculative execution that has lasted for a whole tick is rolled back.
   void tick();
   // For the thread that runs this stage. An entry that is taken back is executed as usual when its
   // turn comes.
-  bool has_executed_early() const { return early_.has_value(); }
-  void take_back_early();
+  bool has_speculation() const { return speculation_.has_value(); }
+  void abort_speculation();
 
   // Whether no entry is waiting to be executed.
   bool idle() const { return mailbox_.empty() && inbox_.empty(); }
@@ -117,7 +117,7 @@ class Applier final : public Stage {
   struct Proposed {
     CommittedEntry entry;
   };
-  struct Overdue {};  // the early execution
+  struct Overdue {};  // the speculative execution
   using Message = std::variant<std::vector<CommittedEntry>, Install, Proposed, Overdue>;
 
   static bool is_brief(const Message& message);
@@ -157,17 +157,17 @@ class Applier final : public Stage {
                                       Round& round, bool brief);
   bool commit(storage::Transaction& transaction, const Round& round, bool part);
 
-  struct Early {
+  struct Speculation {
     CommittedEntry proposed;
     Round round;
     Mark before;
     storage::Transaction* transaction = nullptr;
   };
-  bool may_execute_early(const CommittedEntry& proposed);
-  void execute_early(CommittedEntry proposed);
-  // Keeps the early execution if it is that of this entry, which is committed next.
-  void settle_early(raft::EntryId committed);
-  void end_early();
+  bool may_speculate(const CommittedEntry& proposed);
+  void speculate(CommittedEntry proposed);
+  // Keeps the speculative execution if it is that of this entry, which is committed next.
+  void settle_speculation(raft::EntryId committed);
+  void clear_speculation();
 
   bool is_briefly_executed(const CommittedEntry& committed) const;
   bool is_recovered(const CommittedEntry& committed) const;
@@ -207,12 +207,12 @@ class Applier final : public Stage {
   raft::EntryId last_recovered_;
   size_t event_bytes_max_ = command::kEventBatchBytesMax;
   std::function<void(raft::EntryId)> note_commit_;
-  std::atomic<bool> executes_early_{false};
-  std::optional<Early> early_;
-  std::atomic<uint64_t> early_index_{0};  // of early_; 0: none
-  uint64_t early_index_at_tick_ = 0;      // belongs to the raft stage
-  raft::Index early_from_;  // after a rollback, early executions pause until this entry
-  Published executed_;      // the state after the current transaction
+  std::atomic<bool> speculates_{false};
+  std::optional<Speculation> speculation_;
+  std::atomic<uint64_t> speculated_index_{0};  // of speculation_; 0: none
+  uint64_t speculated_index_at_tick_ = 0;      // belongs to the raft stage
+  raft::Index speculate_from_;  // after a rollback, speculative executions pause until this entry
+  Published executed_;          // the state after the current transaction
   // Results of the current entries. They are kept only if the transaction commits.
   std::vector<std::pair<const BatchOrigin*, BatchOutcome>> outcomes_;
   BatchOutcome begun_;          // of the current entry, parts of which may already be committed

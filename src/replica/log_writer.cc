@@ -119,7 +119,7 @@ void LogWriter::write() {
   unwritten_.clear();
   // If there is nothing else to do, and this thread may wait, a plain sync is faster.
   const bool idle = applier_->idle();
-  if (idle && !quick() && !applier_->has_executed_early()) return finish();
+  if (idle && !quick() && !applier_->has_speculation()) return finish();
   wal_->begin_sync();
   if (!idle || !finish_soon()) mailbox_.post(Finish{});
 }
@@ -145,13 +145,13 @@ void LogWriter::finish() {
   if (!under_way_) return;
   const Monotonic began = clock_.monotonic();
   // The applier shares this thread, so it could not notice that its transaction is overdue.
-  if (applier_->has_executed_early() && !wal_->sync_ends_within(kSyncPatience)) {
-    applier_->take_back_early();
+  if (applier_->has_speculation() && !wal_->sync_ends_within(kSyncPatience)) {
+    applier_->abort_speculation();
   }
   const Result<storage::AppendOutcome> synced = wal_->sync();
   if (!synced) die("write-ahead log: {}", synced.error().message);
   if (*synced == storage::AppendOutcome::kDiskFull) {
-    if (applier_->has_executed_early()) applier_->take_back_early();
+    if (applier_->has_speculation()) applier_->abort_speculation();
     disk_keeps_waiting_.store(true, std::memory_order_relaxed);
     return block();
   }

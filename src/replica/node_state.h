@@ -117,7 +117,7 @@ struct NodeState {
   std::atomic<uint64_t> expired_keys{0};
   std::atomic<uint64_t> evicted_keys{0};
   std::atomic<bool> has_cache{false};
-  std::atomic<bool> caches_need_upkeep{false};  // see command::Caches
+  std::atomic<bool> caches_need_maintenance{false};  // see command::Caches
   std::atomic<FeatureLevel> feature_level;
   // Grows whenever the users, the shared options or the reporters may have changed.
   std::atomic<uint64_t> shared_version{0};

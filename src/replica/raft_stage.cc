@@ -53,7 +53,7 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
       space_(core_, ticks_, state, peers),
       users_(core_, ticks_, state, peers),
       tail_(core_, state, peers),
-      upkeep_(core_, options_, state, time_, writes_.order(), space_),
+      maintenance_(core_, options_, state, time_, writes_.order(), space_),
       polls_(core_, incarnation.number, ticks_, state, clients, peers),
       reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
       status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_),
@@ -94,7 +94,7 @@ bool RaftStage::drain() {
   inbox_.clear();
   grace_.advance();
   follow_leader();
-  upkeep_.begin_to_lead();
+  maintenance_.begin_to_lead();
   writes_.send();
   users_.advance();
   const raft::Index applied(state_.applied_index.load());  // first, because it is published last
@@ -139,7 +139,7 @@ void RaftStage::follow_leader() {
   grace_.advance();
   writes_.leader_changed();
   divergence_.leader_changed();
-  upkeep_.leader_changed();
+  maintenance_.leader_changed();
   space_.leader_changed();
   reads_.leader_changed();
 }
@@ -182,7 +182,7 @@ void RaftStage::handle(Applied& message) {
   core_.applied(message.last.index);
   // A node that is being rebuilt executes nothing, so it knows neither proposers nor a history.
   if (state_.rebuild_from.load(std::memory_order_relaxed) != 0) return;
-  upkeep_.applied(message.history);
+  maintenance_.applied(message.history);
   executed(message.last, std::move(message.proposers));
 }
 
@@ -352,7 +352,7 @@ void RaftStage::handle(Tick&) {
   grace_.advance();
   reads_.tick();
   space_.tick();
-  upkeep_.propose();
+  maintenance_.propose();
   disk_handover_.advance(clock_.monotonic());
   state_.additions_stop.store(disk_handover_.additions_stop(), std::memory_order_relaxed);
   administration_.measured_disk({state_.disk_used_bytes.load(), state_.disk_free_bytes.load()},
@@ -380,13 +380,13 @@ void RaftStage::perform(raft::Ready ready) {
   if (ready.persist) {
     large_.logging(*ready.persist);
     const std::vector<raft::EntryPtr>& entries = ready.persist->entries;
-    std::optional<CommittedEntry> early;
+    std::optional<CommittedEntry> speculation;
     if (core_.role() == raft::Role::kLeader && !entries.empty() &&
         entries.front()->id.index == core_.commit_index().next()) {
-      early = writes_.for_early_execution(entries.front());
+      speculation = writes_.for_speculation(entries.front());
     }
     log_writer_->post_persist(std::move(*ready.persist));
-    if (early) applier_->post_proposed(*std::move(early));
+    if (speculation) applier_->post_proposed(*std::move(speculation));
   }
   for (raft::Envelope& envelope : ready.messages) {
     const raft::NodeId to = envelope.to;
@@ -417,7 +417,7 @@ void RaftStage::apply(std::vector<raft::EntryPtr> entries) {
     // The others will not ask a former member what it has shown (ReadPolls, NodeState::alone).
     if (links_.removed()) break;
     lost_entries_.committed(*entry);
-    upkeep_.committed(entry->id.index);
+    maintenance_.committed(entry->id.index);
     administration_.committed(entry->id);
     if (entry->kind == raft::EntryKind::kConfiguration) {
       events_.committed(*entry);

@@ -17,12 +17,12 @@
 #include "replica/consensus/cluster_time.h"
 #include "replica/consensus/grace.h"
 #include "replica/consensus/large_work.h"
+#include "replica/consensus/leader_maintenance.h"
 #include "replica/consensus/options.h"
 #include "replica/consensus/read_requests.h"
 #include "replica/consensus/status_publisher.h"
 #include "replica/consensus/tail_notes.h"
 #include "replica/consensus/ticks.h"
-#include "replica/consensus/upkeep.h"
 #include "replica/consensus/writes.h"
 #include "replica/members/administration.h"
 #include "replica/members/cluster_events.h"
@@ -230,7 +230,7 @@ class RaftStage final : public Stage {
   SpaceReports space_;
   UsersNotes users_;
   TailNotes tail_;
-  Upkeep upkeep_;
+  LeaderMaintenance maintenance_;
   ReadPolls polls_;
   ReadRequests reads_;
   StatusPublisher status_;

@@ -45,7 +45,7 @@ struct BatchOrigin {
   bool claim_answer() const { return !answered || !answered->exchange(true); }
 };
 
-// An entry for the applier. For early execution, it is likely to be committed next.
+// An entry for the applier. For speculative execution, it is likely to be committed next.
 struct CommittedEntry {
   raft::EntryPtr entry;
   std::optional<BatchOrigin> origin;  // set if a client loop of this node waits for it

@@ -33,7 +33,7 @@ void call_time(Keyspace& keys, Args, ReplyWriter& reply) {
 
 // Scripts ask for the version, to choose their commands.
 void call_info(Keyspace& keys, Args, ReplyWriter& reply) {
-  const ScriptVersion version = version_under(tariff_at(keys.feature_level()));
+  const ScriptVersion version = version_under(cost_model_at(keys.feature_level()));
   reply.verbatim("txt", fmt::format("# Server\r\nredis_version:{}\r\n", version.text));
 }
 

@@ -1,5 +1,5 @@
-// What a script pays for a command under a thorough tariff: for the rows that it read and wrote,
-// and for what it computed.
+// What a script pays for a command under a thorough cost model: for the rows that it read and
+// wrote, and for what it computed.
 #pragma once
 
 #include <cstdint>

@@ -11,7 +11,7 @@ namespace kvorum::script {
 namespace {
 
 constexpr uint64_t kStepsPerValue = 8;
-constexpr int kEarlyReplyDepthMax = 1000;  // without Tariff::full_lua
+constexpr int kLegacyReplyDepthMax = 1000;  // without CostModel::full_lua
 constexpr int kSlotsPerLevel = 5;
 constexpr uint64_t kFrameBytes = 16;  // about what a reply needs besides its text
 
@@ -143,7 +143,7 @@ class ValueWriter {
   // With four slots, a reply is cut at the same depth as in Redis.
   bool has_stack_for(int depth) {
     if (full_lua_) return lua_checkstack(lua_, 4) != 0;
-    return depth <= kEarlyReplyDepthMax && lua_checkstack(lua_, kSlotsPerLevel) != 0;
+    return depth <= kLegacyReplyDepthMax && lua_checkstack(lua_, kSlotsPerLevel) != 0;
   }
 
   [[gnu::noinline]] void write_too_deep() { reply_.error("ERR reached lua stack limit"); }

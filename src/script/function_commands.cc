@@ -56,7 +56,8 @@ Result<std::vector<Catalog::Library>> compile_libraries(const Keyspace& keys,
   for (std::string& source : sources) {
     if (steps > kStepsMax) return fail("ERR these libraries take too long: load them one by one");
     const Result<const Program*> program = Interpreter::of_this_thread().compile(
-        tariff_at(keys.feature_level()), ProgramKind::kLibrary, digest_of(source).text(), source);
+        cost_model_at(keys.feature_level()), ProgramKind::kLibrary, digest_of(source).text(),
+        source);
     if (!program) return tl::unexpected(program.error());
     steps += kStepsPerLibrary + (*program)->steps;
     libraries.push_back({(*program)->name, std::move(source), {}});

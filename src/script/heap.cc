@@ -37,7 +37,7 @@ struct alignas(8) Heap::Head {
   std::array<uint32_t, class_of(kBlockBytesMax).number + 1> first_free{};
 };
 
-Heap::Heap() : area_(kAnySizeTariff.heap_bytes_max), base_(area_.base()) {
+Heap::Heap() : area_(kAnySizeCosts.heap_bytes_max), base_(area_.base()) {
   clear();
 }
 
@@ -58,14 +58,14 @@ std::string Heap::image() const {
   return {base_, head().end};
 }
 
-void Heap::restore(std::string_view image, const Tariff& tariff, uint64_t bytes_max,
+void Heap::restore(std::string_view image, const CostModel& cost_model, uint64_t bytes_max,
                    bool may_starve) {
   may_starve_ = may_starve;
   starved_ = false;
   if (image.size() > area_.bytes()) area_.grow(image.size());
   std::memcpy(base_, image.data(), image.size());
-  used_bytes_max_ = used_bytes() + std::min(bytes_max, tariff.used_bytes_max);
-  end_max_ = std::min(tariff.heap_bytes_max, kWasteMax * used_bytes_max_);
+  used_bytes_max_ = used_bytes() + std::min(bytes_max, cost_model.used_bytes_max);
+  end_max_ = std::min(cost_model.heap_bytes_max, kWasteMax * used_bytes_max_);
 }
 
 void Heap::trim() {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/growing_area.h"
-#include "script/tariff.h"
+#include "script/cost_model.h"
 
 namespace kvorum::script {
 
@@ -26,7 +26,7 @@ class Heap {
   std::string image() const;
   // From here on, the blocks in use may grow by `bytes_max`. With `may_starve`, resize() also fails
   // if the system has no memory. That differs between nodes, so a log entry must not allow it.
-  void restore(std::string_view image, const Tariff& tariff, uint64_t bytes_max,
+  void restore(std::string_view image, const CostModel& cost_model, uint64_t bytes_max,
                bool may_starve = false);
   // Returns memory to the system if much was used. The next call must be restore().
   void trim();

@@ -120,7 +120,7 @@ void prepare_image(lua_State* lua, const Heap& heap) {
   lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE + longer);
   lua_gc(lua, LUA_GCCOLLECT, 0);
   lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE);
-  if (current_meter().tariff().thorough) make_room_for_calls(lua);
+  if (current_meter().cost_model().thorough) make_room_for_calls(lua);
 }
 
 }  // namespace
@@ -135,44 +135,44 @@ Interpreter::Interpreter() {
   interpreter_count.fetch_add(1);
 }
 
-void Interpreter::open(const Tariff& tariff) {
+void Interpreter::open(const CostModel& cost_model) {
   heap_.clear();
-  const Stop stopped = Meter(heap_, tariff, tariff.compile_steps_max).run([this] {
+  const Stop stopped = Meter(heap_, cost_model, cost_model.compile_steps_max).run([this] {
     lua_ = open_sandbox();
     lua_pushvalue(lua_, LUA_GLOBALSINDEX);
     push_redis_api(lua_);
     seal_table(lua_, false);
     name_redis_api(lua_);
     seal_table(lua_, true);
-    if (current_meter().tariff().read_only_globals) protect_globals(lua_);
+    if (current_meter().cost_model().read_only_globals) protect_globals(lua_);
     lua_settop(lua_, 0);
     lua_pushcfunction(lua_, locate_error);
     prepare_image(lua_, heap_);
   });
   CHECK(stopped == Stop::kNone);
   first_image_ = heap_.image();
-  first_tariff_ = &tariff;
+  first_cost_model_ = &cost_model;
 }
 
 Interpreter::~Interpreter() {
   interpreter_count.fetch_sub(1);
 }
 
-const Program* Interpreter::find(const Tariff& tariff, ProgramKind kind, std::string_view digest,
-                                 std::string_view source) {
+const Program* Interpreter::find(const CostModel& cost_model, ProgramKind kind,
+                                 std::string_view digest, std::string_view source) {
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end() || found->second->program.kind != kind) return nullptr;
-  if (found->second->program.tariff != &tariff) return nullptr;
+  if (found->second->program.cost_model != &cost_model) return nullptr;
   // Two sources with the same SHA-1 can be made, and other nodes may have seen only one of them.
   if (found->second->source != source) return nullptr;
   programs_.splice(programs_.begin(), programs_, found->second);
   return &found->second->program;
 }
 
-Result<const Program*> Interpreter::compile(const Tariff& tariff, ProgramKind kind,
+Result<const Program*> Interpreter::compile(const CostModel& cost_model, ProgramKind kind,
                                             std::string_view digest, std::string_view source) {
-  if (const Program* known = find(tariff, kind, digest, source)) return known;
-  Result<Program> program = build(tariff, kind, source);
+  if (const Program* known = find(cost_model, kind, digest, source)) return known;
+  Result<Program> program = build(cost_model, kind, source);
   heap_.trim();
   if (!program) return tl::unexpected(program.error());
   if (const auto twin = by_digest_.find(digest); twin != by_digest_.end()) forget(twin->second);
@@ -190,29 +190,29 @@ void Interpreter::forget(std::list<Cached>::iterator cached) {
   programs_.erase(cached);
 }
 
-Result<Program> Interpreter::build(const Tariff& tariff, ProgramKind kind,
+Result<Program> Interpreter::build(const CostModel& cost_model, ProgramKind kind,
                                    std::string_view source) {
-  if (source.size() > tariff.source_bytes_max) {
+  if (source.size() > cost_model.source_bytes_max) {
     return fail("ERR a script or library may have at most {} bytes: pass data as arguments",
-                tariff.source_bytes_max);
+                cost_model.source_bytes_max);
   }
   const Result<Shebang> shebang = parse_shebang(kind, source);
   if (!shebang) return tl::unexpected(shebang.error());
   Program program;
   program.kind = kind;
   program.name = shebang->name;
-  program.tariff = &tariff;
-  if (first_tariff_ != &tariff) open(tariff);
-  heap_.restore(first_image_, tariff, tariff.compile_bytes_max);
+  program.cost_model = &cost_model;
+  if (first_cost_model_ != &cost_model) open(cost_model);
+  heap_.restore(first_image_, cost_model, cost_model.compile_bytes_max);
   const char* error = nullptr;
-  Meter meter(heap_, tariff, tariff.compile_steps_max);
+  Meter meter(heap_, cost_model, cost_model.compile_steps_max);
   const Stop stopped = meter.run([&] {
     error = (kind == ProgramKind::kScript ? load_script : load_library)(lua_, *shebang, program);
     if (error == nullptr) prepare_image(lua_, heap_);
   });
   if (stopped != Stop::kNone) {
     return fail("ERR loading this code takes more than {} steps or {} bytes: split it up",
-                tariff.compile_steps_max, tariff.compile_bytes_max);
+                cost_model.compile_steps_max, cost_model.compile_bytes_max);
   }
   if (error != nullptr) return fail("{}", error);
   program.image = heap_.image();
@@ -233,12 +233,12 @@ void Interpreter::push_call(const Call& call) {
 
 Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Host& host,
                                       resp::ReplyWriter& reply) {
-  const Tariff& tariff = *call.program.tariff;
-  Meter meter(heap_, tariff, limits.steps);
+  const CostModel& cost_model = *call.program.cost_model;
+  Meter meter(heap_, cost_model, limits.steps);
   uint64_t left_for_reply = 0;
   const auto work = [&] {
     charge(call.program.image.size() / kImageBytesPerStep);
-    heap_.restore(call.program.image, tariff, limits.bytes, limits.may_starve);
+    heap_.restore(call.program.image, cost_model, limits.bytes, limits.may_starve);
     set_host(lua_, host);
     push_call(call);
     const int arguments = lua_gettop(lua_) - kErrorHandler - 1;
@@ -248,7 +248,8 @@ Interpreter::Outcome Interpreter::run(const Call& call, const Limits& limits, Ho
     lua_gc(lua_, LUA_GCSTOP, 0);
     left_for_reply = meter.steps_left();
     // A table can hold one long string a million times.
-    const uint64_t reply_bytes_max = tariff.thorough ? limits.bytes : resp::ReplyWriter::kUnbounded;
+    const uint64_t reply_bytes_max =
+        cost_model.thorough ? limits.bytes : resp::ReplyWriter::kUnbounded;
     returned ? write_value(lua_, host.protocol, reply_bytes_max, reply)
              : write_error(lua_, call.name, reply);
   };

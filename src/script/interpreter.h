@@ -23,11 +23,11 @@ class Interpreter {
   static Interpreter& of_this_thread();
 
   // `digest` is that of the source. Programs are valid until the next call of compile().
-  const Program* find(const Tariff& tariff, ProgramKind kind, std::string_view digest,
+  const Program* find(const CostModel& cost_model, ProgramKind kind, std::string_view digest,
                       std::string_view source);
   // Does nothing if find() would succeed. The error is a reply.
-  Result<const Program*> compile(const Tariff& tariff, ProgramKind kind, std::string_view digest,
-                                 std::string_view source);
+  Result<const Program*> compile(const CostModel& cost_model, ProgramKind kind,
+                                 std::string_view digest, std::string_view source);
 
   struct Call {
     const Program& program;
@@ -57,16 +57,16 @@ class Interpreter {
 
   Interpreter();
   ~Interpreter();
-  Result<Program> build(const Tariff& tariff, ProgramKind kind, std::string_view source);
-  void open(const Tariff& tariff);
+  Result<Program> build(const CostModel& cost_model, ProgramKind kind, std::string_view source);
+  void open(const CostModel& cost_model);
   void forget(std::list<Cached>::iterator cached);
   void push_call(const Call& call);
 
   Heap heap_;
   lua_State* lua_ = nullptr;  // the same in all images
   std::string first_image_;
-  const Tariff* first_tariff_ = nullptr;  // that of first_image_
-  std::list<Cached> programs_;            // the most recently used one first
+  const CostModel* first_cost_model_ = nullptr;  // that of first_image_
+  std::list<Cached> programs_;                   // the most recently used one first
   std::unordered_map<std::string_view, std::list<Cached>::iterator> by_digest_;
   size_t cached_bytes_ = 0;
 };

@@ -40,9 +40,9 @@ constexpr uint64_t kAlwaysFits = 1024;
 
 class CommandHost final : public Host {
  public:
-  CommandHost(Keyspace& keys, const Tariff& tariff, Args declared_keys, bool read_only)
+  CommandHost(Keyspace& keys, const CostModel& cost_model, Args declared_keys, bool read_only)
       : keys_(keys),
-        tariff_(tariff),
+        cost_model_(cost_model),
         trace_(keys.script().trace),
         declared_keys_(declared_keys),
         read_only_(read_only),
@@ -62,7 +62,8 @@ class CommandHost final : public Host {
     reply_.clear();
     const uint64_t reply_bytes_max = affordable_reply_bytes(steps_left);
     ReplyWriter reply(reply_, protocol, reply_bytes_max);
-    const uint64_t steps = tariff_.steps_per_call + given.size() * tariff_.steps_per_call_argument;
+    const uint64_t steps =
+        cost_model_.steps_per_call + given.size() * cost_model_.steps_per_call_argument;
     const CommandSpec* spec = find_row(given);
     if (const std::string error = refusal(spec, given); !error.empty()) {
       reply.error(error);
@@ -79,8 +80,8 @@ class CommandHost final : public Host {
       advance_script_time(keys_);
     }
     const Args args = qualified(*spec, given);
-    const uint64_t work = tariff_.thorough ? run_measured(*spec, args, steps_left, reply)
-                                           : run_declared(*spec, args, steps_left, reply);
+    const uint64_t work = cost_model_.thorough ? run_measured(*spec, args, steps_left, reply)
+                                               : run_declared(*spec, args, steps_left, reply);
     const bool unaffordable =
         reply.incomplete() && reply_bytes_max < keys_.work_limits().script_bytes_max;
     if (keys_.out_of_steps() || unaffordable) return {.steps = steps_left + 1};
@@ -183,7 +184,7 @@ class CommandHost final : public Host {
   uint64_t affordable_reply_bytes(uint64_t steps_left) const {
     constexpr uint64_t kBytesPerStep = 16;
     const uint64_t limit = keys_.work_limits().script_bytes_max;
-    const bool affordable = !tariff_.thorough || steps_left >= limit / kBytesPerStep;
+    const bool affordable = !cost_model_.thorough || steps_left >= limit / kBytesPerStep;
     return affordable ? limit : steps_left * kBytesPerStep;
   }
 
@@ -276,7 +277,7 @@ class CommandHost final : public Host {
       stop_error_ = too_much_memory(keys_);
     } else if (std::string_view(reply_).substr(1).starts_with(command::kNotReturned)) {
       stop_error_ = command::kNotReturned;
-    } else if (!tariff_.thorough && keys_.weight() - weight_before_ > weight_max) {
+    } else if (!cost_model_.thorough && keys_.weight() - weight_before_ > weight_max) {
       stop_error_ = fmt::format(
           "ERR the script would write more than {} bytes, {} times storage.max_value_bytes, "
           "so it was stopped and has changed nothing: write less at once",
@@ -286,7 +287,7 @@ class CommandHost final : public Host {
   }
 
   Keyspace& keys_;
-  const Tariff& tariff_;
+  const CostModel& cost_model_;
   ScriptTrace* const trace_;
   Args declared_keys_;  // until the trace has them
   const bool read_only_;
@@ -355,7 +356,7 @@ void invoke_as_write(Keyspace& keys, const Interpreter::Call& call, CommandHost&
   ReplyWriter whole(reply.buffer(), reply.protocol(), room_for_reply(keys, reply));
   host.make_room_in(whole);
   const uint64_t max_steps = keys.work_limits().script_steps_max;
-  const uint64_t limit = call.program.tariff->meter_steps(max_steps);
+  const uint64_t limit = call.program.cost_model->meter_steps(max_steps);
   const auto outcome = run_call(keys, call, limit, host, whole);
   keys.script().steps +=
       limit == max_steps ? outcome.steps : share_of(max_steps, outcome.steps, limit);
@@ -370,7 +371,7 @@ void invoke_as_write(Keyspace& keys, const Interpreter::Call& call, CommandHost&
 void invoke_as_read(Keyspace& keys, const Interpreter::Call& call, CommandHost& host,
                     ReplyWriter& reply) {
   if (keys.out_of_steps()) return reply.leave_out();
-  const uint64_t limit = call.program.tariff->meter_steps(keys.work_limits().script_steps_max);
+  const uint64_t limit = call.program.cost_model->meter_steps(keys.work_limits().script_steps_max);
   const size_t begin = reply.buffer().size();
   ReplyWriter result(reply.buffer(), reply.protocol(), reply.buffer_bytes_max());
   const auto outcome = run_call(keys, call, std::min(limit, keys.steps_left()), host, result);
@@ -392,13 +393,13 @@ const Program* compile_for(Keyspace& keys, ProgramKind kind, std::string_view di
                            std::string_view source, ReplyWriter& reply) {
   constexpr uint64_t kStepsPerByte = 4;
   Interpreter& interpreter = Interpreter::of_this_thread();
-  const Tariff& tariff = tariff_at(keys.feature_level());
-  if (const Program* known = interpreter.find(tariff, kind, digest, source)) return known;
+  const CostModel& cost_model = cost_model_at(keys.feature_level());
+  if (const Program* known = interpreter.find(cost_model, kind, digest, source)) return known;
   if (!keys.in_write() && !keys.spend(source.size() * kStepsPerByte)) {
     reply.leave_out();
     return nullptr;
   }
-  const Result<const Program*> program = interpreter.compile(tariff, kind, digest, source);
+  const Result<const Program*> program = interpreter.compile(cost_model, kind, digest, source);
   if (!program) reply.error(program.error().message);
   return program.value_or(nullptr);
 }
@@ -408,7 +409,7 @@ void invoke(Keyspace& keys, const Interpreter::Call& call, bool read_only, Reply
   if (read_only && call.function.flags && !no_writes) {
     return reply.error("ERR Can not execute a script with write flag using *_ro command.");
   }
-  CommandHost host(keys, *call.program.tariff, call.keys, read_only || no_writes);
+  CommandHost host(keys, *call.program.cost_model, call.keys, read_only || no_writes);
   (keys.in_write() ? invoke_as_write : invoke_as_read)(keys, call, host, reply);
 }
 

@@ -117,7 +117,7 @@ int kvorum_lua_strcoll(const char* first, const char* second) {
   size_t same = 0;
   while (first[same] == second[same] && first[same] != '\0') ++same;
   charge(1 + same / 4);
-  if (Meter& meter = current_meter(); meter.tariff().thorough) {
+  if (Meter& meter = current_meter(); meter.cost_model().thorough) {
     meter.charge(1);
     meter.touch(first);
     meter.touch(second);
@@ -130,7 +130,7 @@ double kvorum_lua_strtod(const char* text, char** end) {
   double number = 0;
   if (const size_t digits = read_short_integer(text, number); digits > 0) {
     *end = const_cast<char*>(text) + digits;
-    charge(digits + (current_meter().tariff().thorough ? 2 : kStepsPerConversion));
+    charge(digits + (current_meter().cost_model().thorough ? 2 : kStepsPerConversion));
     return number;
   }
   number = std::strtod(text, end);
@@ -163,8 +163,8 @@ int kvorum_lua_sprintf_chk(char* text, int, size_t size, const char* format, ...
                           : std::vsnprintf(text, size, format, args);
   va_end(args);
   const bool is_whole = std::memchr(text, '.', static_cast<size_t>(written)) == nullptr;
-  charge(is_whole && current_meter().tariff().thorough ? kStepsPerConversion / 4
-                                                       : kStepsPerConversion);
+  charge(is_whole && current_meter().cost_model().thorough ? kStepsPerConversion / 4
+                                                           : kStepsPerConversion);
   return written;
 }
 

@@ -90,7 +90,7 @@ const Prototype* prototype_of(const Value* function) {
 void charge_call(const Thread* thread, const Value* function) {
   constexpr uint64_t kStepsPerLuaCall = 3;
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return;
+  if (!meter.cost_model().thorough) return;
   uint64_t steps = kStepsPerLuaCall + steps_for_values(thread, function);
   // Each register of the function is cleared.
   if (const Prototype* prototype = prototype_of(function)) steps += prototype->registers / 8U;
@@ -132,7 +132,7 @@ extern "C" {
 
 String* kvorum_lua_luaS_newlstr(Thread* thread, const char* bytes, size_t size) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaS_newlstr(thread, bytes, size);
+  if (!meter.cost_model().thorough) return luaS_newlstr(thread, bytes, size);
   const Global& global = *thread->global;
   const uint32_t hash = hash_string(meter, bytes, size);
   const std::string_view text(bytes, size);
@@ -156,7 +156,7 @@ void kvorum_lua_luaC_step(Thread* thread) {
   constexpr uint64_t kPauseBytesMin = 64 << 10;
   Meter& meter = current_meter();
   Global& global = *thread->global;
-  if (!meter.tariff().thorough) return luaC_step(thread);
+  if (!meter.cost_model().thorough) return luaC_step(thread);
   if (global.collector_phase == 0) charge_collection(meter);
   luaC_step(thread);
   const uint64_t pause = std::max(meter.heap().room_bytes() / 3, kPauseBytesMin);
@@ -165,7 +165,7 @@ void kvorum_lua_luaC_step(Thread* thread) {
 
 void kvorum_lua_luaC_fullgc(Thread* thread) {
   Meter& meter = current_meter();
-  if (meter.tariff().thorough) charge_collection(meter);
+  if (meter.cost_model().thorough) charge_collection(meter);
   luaC_fullgc(thread);
 }
 
@@ -238,7 +238,8 @@ namespace kvorum::script {
 // The instruction that comes next is a sample of those before it. If their number is prime, each
 // instruction of a loop has its turn.
 void count_instructions(lua_State* lua, lua_Debug*) {
-  const auto instructions = static_cast<uint64_t>(current_meter().tariff().instructions_per_hook);
+  const auto instructions =
+      static_cast<uint64_t>(current_meter().cost_model().instructions_per_hook);
   charge(instructions);
   const uint32_t sample = layout::thread_of(lua)->next_instruction[-1];
   surcharge(instructions * layout::steps_for_registers(sample));

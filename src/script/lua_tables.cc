@@ -294,26 +294,26 @@ extern "C" {
 
 const Value* kvorum_lua_luaH_get(Table* table, const Value* key) {
   Meter& meter = current_meter();
-  return meter.tariff().thorough ? find_value(meter, *table, *key) : luaH_get(table, key);
+  return meter.cost_model().thorough ? find_value(meter, *table, *key) : luaH_get(table, key);
 }
 
 const Value* kvorum_lua_luaH_getnum(Table* table, int key) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_getnum(table, key);
+  if (!meter.cost_model().thorough) return luaH_getnum(table, key);
   return find_value(meter, *table, number_value(key));
 }
 
 // For metamethods, of which one instruction can follow a hundred.
 const Value* kvorum_lua_luaH_getstr(Table* table, String* key) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_getstr(table, key);
+  if (!meter.cost_model().thorough) return luaH_getstr(table, key);
   meter.charge(1);
   return find_value(meter, *table, {{.pointer = key}, LUA_TSTRING});
 }
 
 Value* kvorum_lua_luaH_set(Thread* thread, Table* table, const Value* key) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_set(thread, table, key);
+  if (!meter.cost_model().thorough) return luaH_set(thread, table, key);
   meter.charge(1);
   table->absent_metamethods = 0;
   return slot_to_write(meter, thread, *table, *key);
@@ -321,13 +321,13 @@ Value* kvorum_lua_luaH_set(Thread* thread, Table* table, const Value* key) {
 
 Value* kvorum_lua_luaH_setnum(Thread* thread, Table* table, int key) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_setnum(thread, table, key);
+  if (!meter.cost_model().thorough) return luaH_setnum(thread, table, key);
   return slot_to_write(meter, thread, *table, number_value(key));
 }
 
 Value* kvorum_lua_luaH_setstr(Thread* thread, Table* table, String* key) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_setstr(thread, table, key);
+  if (!meter.cost_model().thorough) return luaH_setstr(thread, table, key);
   return slot_to_write(meter, thread, *table, {{.pointer = key}, LUA_TSTRING});
 }
 
@@ -335,7 +335,7 @@ Value* kvorum_lua_luaH_setstr(Thread* thread, Table* table, String* key) {
 // here the search continues where the last one ended.
 int kvorum_lua_luaH_next(Thread* thread, Table* table, Value* key) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_next(thread, table, key);
+  if (!meter.cost_model().thorough) return luaH_next(thread, table, key);
   meter.touch(table);
   size_t slot = 0;
   if (is_nil(*key)) {
@@ -360,7 +360,7 @@ int kvorum_lua_luaH_next(Thread* thread, Table* table, Value* key) {
 
 int kvorum_lua_luaH_getn(Table* table) {
   Meter& meter = current_meter();
-  if (!meter.tariff().thorough) return luaH_getn(table);
+  if (!meter.cost_model().thorough) return luaH_getn(table);
   meter.touch(table);
   const size_t size = array_count(*table);
   if (size > 0 && is_nil(table->array[size - 1])) {

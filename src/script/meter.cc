@@ -38,7 +38,7 @@ void* resize_block(void* block, size_t old_size, size_t size) {
   if (size == 0) return nullptr;
   if (resized == nullptr) stop(meter.heap().starved() ? Stop::kStarved : Stop::kMemory);
   meter.charge(kStepsPerBlock + size / kAllocatedBytesPerStep);
-  if (meter.tariff().thorough) meter.touch(resized);
+  if (meter.cost_model().thorough) meter.touch(resized);
   return resized;
 }
 

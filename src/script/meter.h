@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <functional>
 
+#include "script/cost_model.h"
 #include "script/heap.h"
-#include "script/tariff.h"
 
 namespace kvorum::script {
 
@@ -23,15 +23,19 @@ struct HandledCall;
 
 class Meter {
  public:
-  Meter(Heap& heap, const Tariff& tariff, uint64_t steps)
-      : heap_(heap), base_(heap.base()), tariff_(tariff), steps_(steps), steps_left_(steps) {}
+  Meter(Heap& heap, const CostModel& cost_model, uint64_t steps)
+      : heap_(heap),
+        base_(heap.base()),
+        cost_model_(cost_model),
+        steps_(steps),
+        steps_left_(steps) {}
 
   // Unless this returns kNone, `work` was left halfway, and the heap's content is useless.
   Stop run(const std::function<void()>& work);
   uint64_t steps_left() const { return steps_left_; }
   uint64_t steps_taken() const { return steps_ - steps_left_; }
   Heap& heap() { return heap_; }
-  const Tariff& tariff() const { return tariff_; }
+  const CostModel& cost_model() const { return cost_model_; }
 
   void charge(uint64_t steps) {
     if (steps > steps_left_) [[unlikely]] {
@@ -46,7 +50,7 @@ class Meter {
   void touch(const void* address) {
     const uintptr_t offset =
         reinterpret_cast<uintptr_t>(address) - reinterpret_cast<uintptr_t>(base_);
-    if (offset - kCachedBytes < kAnySizeTariff.heap_bytes_max - kCachedBytes) touch_far(offset);
+    if (offset - kCachedBytes < kAnySizeCosts.heap_bytes_max - kCachedBytes) touch_far(offset);
   }
   static constexpr uint64_t kCachedBytes = 2 << 20;
 
@@ -68,7 +72,7 @@ class Meter {
 
   Heap& heap_;
   const char* const base_;
-  const Tariff tariff_;
+  const CostModel cost_model_;
   const uint64_t steps_;
   uint64_t steps_left_;
   Stop stopped_ = Stop::kNone;
@@ -84,23 +88,23 @@ inline Meter& current_meter() {
 }
 
 inline bool runs_full_lua() {
-  return current_meter().tariff().full_lua;
+  return current_meter().cost_model().full_lua;
 }
 
 inline void charge(uint64_t steps) {
   current_meter().charge(steps);
 }
 
-// For work that only a thorough tariff counts.
+// For work that only a thorough cost model counts.
 inline void surcharge(uint64_t steps) {
   Meter& meter = current_meter();
-  if (meter.tariff().thorough) meter.charge(steps);
+  if (meter.cost_model().thorough) meter.charge(steps);
 }
 
 // For bytes that are copied or compared as a block.
 inline void charge_bytes(uint64_t bytes) {
   Meter& meter = current_meter();
-  meter.charge(bytes >> meter.tariff().copied_bytes_shift);
+  meter.charge(bytes >> meter.cost_model().copied_bytes_shift);
 }
 
 // Heap::resize, but stops the script instead of failing.

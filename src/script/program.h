@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 #include "command/parse.h"
-#include "script/tariff.h"
+#include "script/cost_model.h"
 
 namespace kvorum::script {
 
@@ -38,11 +38,11 @@ enum class ProgramKind : uint8_t { kScript, kLibrary };
 
 struct Program {
   ProgramKind kind = ProgramKind::kScript;
-  const Tariff* tariff = nullptr;   // it only runs under this one
-  std::string name;                 // of a library
-  std::vector<Function> functions;  // a script is one function without a name
-  std::string image;                // see Heap
-  uint64_t steps = 0;               // that it took to compile
+  const CostModel* cost_model = nullptr;  // it only runs under this one
+  std::string name;                       // of a library
+  std::vector<Function> functions;        // a script is one function without a name
+  std::string image;                      // see Heap
+  uint64_t steps = 0;                     // that it took to compile
 
   // Ignores case. Null if there is none.
   const Function* find(std::string_view function) const;

@@ -1,5 +1,5 @@
 // Read-only tables. The mark is a spare bit of the table itself, so it takes no memory and is part
-// of each image. Only a thorough tariff checks it (lua_tables.cc). Only during Meter::run().
+// of each image. Only a thorough cost model checks it (lua_tables.cc). Only during Meter::run().
 #pragma once
 
 #include "script/lua_layout.h"

@@ -82,8 +82,8 @@ std::optional<command::Args> command_arguments(lua_State* lua, ShortCommand& roo
     return std::nullopt;
   }
   const auto size = static_cast<size_t>(count);
-  // Where blocks are allocated shows in results, so the first tariff has no shortcut.
-  if (current_meter().tariff().thorough && read_short_command(lua, count, room)) {
+  // Where blocks are allocated shows in results, so the first cost model has no shortcut.
+  if (current_meter().cost_model().thorough && read_short_command(lua, count, room)) {
     return command::Args(room.args.data(), size);
   }
   auto* args =
@@ -259,7 +259,7 @@ void push_basic_api(lua_State* lua, ScriptVersion version) {
 }
 
 void push_redis_api(lua_State* lua) {
-  push_basic_api(lua, version_under(current_meter().tariff()));
+  push_basic_api(lua, version_under(current_meter().cost_model()));
   set_function(lua, "call", redis_call);
   set_function(lua, "pcall", redis_pcall);
   set_function(lua, "acl_check_cmd", redis_acl_check_cmd);

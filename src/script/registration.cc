@@ -131,7 +131,7 @@ bool register_functions(lua_State* lua, Program& program) {
 
   lua_newtable(lua);
   // A stored library must register the same functions at every later level.
-  push_basic_api(lua, version_under(kFirstTariff));
+  push_basic_api(lua, version_under(kFirstCosts));
   set_function(lua, "register_function", register_function);
   seal_table(lua, true);
   name_redis_api(lua);

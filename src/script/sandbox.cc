@@ -74,9 +74,9 @@ int guard_collectgarbage(lua_State* lua) {
     lua_pushinteger(lua, LUAI_GCPAUSE);
     return 1;
   }
-  // A thorough tariff charges where the collector works.
+  // A thorough cost model charges where the collector works.
   Meter& meter = current_meter();
-  if (option != "count" && !meter.tariff().thorough) charge(meter.heap().used_bytes() / 4);
+  if (option != "count" && !meter.cost_model().thorough) charge(meter.heap().used_bytes() / 4);
   return call_original(lua);
 }
 
@@ -254,8 +254,8 @@ void open_libraries(lua_State* lua) {
 lua_State* open_sandbox() {
   lua_State* lua = lua_newstate(allocate_for_lua, nullptr);
   lua_sethook(lua, count_instructions, LUA_MASKCOUNT,
-              current_meter().tariff().instructions_per_hook);
-  if (current_meter().tariff().thorough) prepare_tables(lua);
+              current_meter().cost_model().instructions_per_hook);
+  if (current_meter().cost_model().thorough) prepare_tables(lua);
   open_base(lua);
   open_libraries(lua);
   return lua;

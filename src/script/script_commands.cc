@@ -60,7 +60,7 @@ void eval(Keyspace& keys, Args args, ReplyWriter& reply) {
   const bool stored = catalog.script(digest.text()).has_value();
   const Program* program = compile_for(keys, ProgramKind::kScript, digest.text(), args[1], reply);
   // A script that takes too long to compile here is probably valid.
-  const uint64_t bytes_max = tariff_at(keys.feature_level()).source_bytes_max;
+  const uint64_t bytes_max = cost_model_at(keys.feature_level()).source_bytes_max;
   const bool valid = program != nullptr || (reply.incomplete() && args[1].size() <= bytes_max);
   if (command::ScriptTrace* trace = keys.script().trace) trace->not_stored = valid && !stored;
   if (program == nullptr) return;

@@ -1,7 +1,7 @@
-// The version of Redis that scripts see. They may store it, so it only changes with the tariff.
+// The version of Redis that scripts see. They may store it, so it only changes with the cost model.
 #pragma once
 
-#include "script/tariff.h"
+#include "script/cost_model.h"
 
 namespace kvorum::script {
 
@@ -10,8 +10,8 @@ struct ScriptVersion {
   int number;
 };
 
-constexpr ScriptVersion version_under(const Tariff& tariff) {
-  return tariff.full_lua ? ScriptVersion{"7.4.0", 0x070400} : ScriptVersion{"7.2.0", 0x070200};
+constexpr ScriptVersion version_under(const CostModel& cost_model) {
+  return cost_model.full_lua ? ScriptVersion{"7.4.0", 0x070400} : ScriptVersion{"7.2.0", 0x070200};
 }
 
 }  // namespace kvorum::script

@@ -18,7 +18,7 @@ constexpr ReportForm report_form_of(FeatureLevel level) {
 struct SettingsProgress {
   std::atomic<ReportForm> reported{ReportForm::kNone};
   // A CONFIG SET below FeatureLevel::has_settings() is newer than the node's options.
-  std::atomic<bool> has_early_change{false};
+  std::atomic<bool> has_legacy_change{false};
   std::atomic<uint64_t> saves{0};  // how often the node has saved or loaded its users
 };
 

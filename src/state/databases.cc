@@ -95,7 +95,7 @@ std::string Databases::row() {
 Databases Databases::read(storage::View& view) {
   Databases databases;
   const FeatureLevel level = view.applied_state().configuration->level;
-  databases.early_ = !level.has_databases();
+  databases.legacy_ = !level.has_databases();
   databases.many_ = level.has_many_databases();
   const std::optional<std::string_view> encoded = view.element(row());
   if (!encoded) return databases;
@@ -213,7 +213,7 @@ QualifiedKey Databases::split(std::string_view stored) const {
 }
 
 bool Databases::is_plain_event(EventId id, std::string_view key) const {
-  if (early_ || id.revision <= plain_history_ || !is_well_formed(key)) return true;
+  if (legacy_ || id.revision <= plain_history_ || !is_well_formed(key)) return true;
   return split_key(key).database >= kLowDatabases && (!many_ || id.revision <= low_history_);
 }
 
@@ -237,7 +237,7 @@ uint32_t Databases::replace(uint32_t database) {
 
 void Databases::reset() {
   Databases fresh;
-  fresh.early_ = early_;
+  fresh.legacy_ = legacy_;
   fresh.many_ = many_;
   fresh.plain_history_ = plain_history_;
   fresh.low_history_ = low_history_;
@@ -246,7 +246,7 @@ void Databases::reset() {
 
 void Databases::end_plain_names(std::string marker) {
   reset();
-  early_ = false;
+  legacy_ = false;
   marker_ = std::move(marker);
 }
 

@@ -64,9 +64,9 @@ class Databases {
   const std::string& marker() const { return marker_; }
   bool is_marked(std::string_view stored) const { return stored.starts_with(marker_) && !plain(); }
   // Whether the feature level is too low for databases.
-  bool early() const { return early_; }
+  bool legacy() const { return legacy_; }
   // True if every name is a key of database 0, as in versions without databases.
-  bool plain() const { return early_ && spaces_.empty(); }
+  bool plain() const { return legacy_ && spaces_.empty(); }
   // Whether the history holds this key of an event as its client sent it, not qualified.
   bool is_plain_event(EventId id, std::string_view key) const;
 
@@ -113,8 +113,8 @@ class Databases {
   ByNumber<uint32_t> spaces_;  // by database, where it is not its own number
   CountsBySpace counts_;
   uint32_t next_space_ = kFirstNewSpace;
-  bool early_ = false;  // follows from the feature level
-  bool many_ = false;   // likewise
+  bool legacy_ = false;  // follows from the feature level
+  bool many_ = false;    // likewise
   std::string marker_{kDatabaseMarker};
   uint64_t plain_history_ = 0;  // the last revision whose events have plain keys
   uint64_t low_history_ = 0;    // the last revision from before there were high databases

@@ -235,10 +235,10 @@ std::optional<std::string> KeyStore::random_key(uint32_t database, uint64_t rand
     if (!name || !databases_->is_marked(*name)) return name;
   }
   // Another database's key was drawn, or few of the keys are in this one.
-  return early_key(database, random);
+  return legacy_key(database, random);
 }
 
-std::optional<std::string> KeyStore::early_key(uint32_t database, uint64_t random) {
+std::optional<std::string> KeyStore::legacy_key(uint32_t database, uint64_t random) {
   const uint64_t keys = counts(database).keys;
   if (keys == 0) return std::nullopt;
   uint64_t steps = random % std::min(keys, kRandomStepsMax);

@@ -88,7 +88,7 @@ class KeyStore {
                                const VisitCreated& visit);
   std::optional<std::string> random_key(uint32_t database, uint64_t random);
   // One of the first thousand keys. Unlike random_key(), this is the same on every node.
-  std::optional<std::string> early_key(uint32_t database, uint64_t random);
+  std::optional<std::string> legacy_key(uint32_t database, uint64_t random);
 
   // Valid until the next call.
   std::string_view stored_name(std::string_view key);
@@ -105,7 +105,7 @@ class KeyStore {
   // Writes what has changed about the databases. Call this at the end of the transaction.
   void save();
 
-  // Prepares the keys for the level kEarlyKeysKept, which the state is about to reach
+  // Prepares the keys for the level kLegacyKeysKept, which the state is about to reach
   // (docs/internals/databases.md). It may leave a repair to due work.
   void upgrade();
   // The same for the level kManyDatabases.

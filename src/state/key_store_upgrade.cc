@@ -47,7 +47,7 @@ std::string KeyStore::unused_marker() {
 
 void KeyStore::upgrade() {
   const storage::AppliedState& state = view_.applied_state();
-  if (own_->early() && state.history.floor < state.history.last) {
+  if (own_->legacy() && state.history.floor < state.history.last) {
     own_->end_plain_history(state.revision);
   }
   changed_ = true;
@@ -61,7 +61,7 @@ void KeyStore::upgrade() {
 // The history may still have plain keys that look like keys of high databases.
 void KeyStore::allow_high_databases() {
   const storage::AppliedState& state = view_.applied_state();
-  if (own_->early() || state.history.floor >= state.history.last) return;
+  if (own_->legacy() || state.history.floor >= state.history.last) return;
   own_->end_low_history(state.revision);
   changed_ = true;
 }

@@ -377,7 +377,7 @@ void Keyspace::change_many(std::initializer_list<uint32_t> databases, uint64_t c
 void Keyspace::clear() {
   CHECK(transaction_ != nullptr);
   // Older members have no spaces, and remove any number of keys at once.
-  const bool small = keys_.databases().early() || is_small(*transaction_);
+  const bool small = keys_.databases().legacy() || is_small(*transaction_);
   for (const uint32_t database : keys_.databases().in_use()) {
     if (!tell_cleared(database) || small) continue;
     abandon_space(*this, keys_.replace(database));
@@ -389,7 +389,7 @@ void Keyspace::clear() {
 
 void Keyspace::clear(uint32_t database) {
   CHECK(transaction_ != nullptr);
-  if (keys_.databases().early()) return clear();
+  if (keys_.databases().legacy()) return clear();
   if (keys_.exact_count(database) == transaction_->applied_state().key_count) return clear();
   if (tell_cleared(database)) abandon_space(*this, keys_.replace(database));
 }

@@ -281,7 +281,7 @@ class Keyspace {
   void weigh(size_t bytes);
   // Below the level of databases, the history and the weights have keys as older members do.
   std::string_view recorded(std::string_view key) const {
-    return keys_.databases().early() ? shown_key(key) : key;
+    return keys_.databases().legacy() ? shown_key(key) : key;
   }
   void emit(EventId id, const EventKind& kind, std::string_view key,
             std::optional<std::string_view> value = std::nullopt);

@@ -57,7 +57,7 @@ class Meter : public storage::Transaction {
 
   // Call these around each write of a client. Other changes are counted, but never refused.
   virtual void begin_write();
-  // Before each command of the write, also in a script. Only EarlyMeter cares which one it is.
+  // Before each command of the write, also in a script. Only LegacyMeter cares which one it is.
   virtual void begin_command(const CommandSpec&, bool /*in_script*/) {}
   // False: it does not fit.
   [[nodiscard]] virtual bool end_write(Keyspace& keys);

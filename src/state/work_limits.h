@@ -113,6 +113,6 @@ constexpr SizeLimits size_limits(FeatureLevel level,
           .writes_remove_rows = false};
 }
 
-inline constexpr SizeLimits kEarlySizeLimits = size_limits(FeatureLevel());
+inline constexpr SizeLimits kLegacySizeLimits = size_limits(FeatureLevel());
 
 }  // namespace kvorum::command

@@ -5,6 +5,7 @@
 #include <new>
 #include <utility>
 
+#include "base/check.h"
 #include "storage/working_set/working_reader.h"
 #include "storage/working_set/working_transaction.h"
 #include "storage/working_set/write_back.h"

@@ -60,12 +60,12 @@ class Space : public CommandTest {
 
 KVORUM_COMMAND_TESTS(Space);
 
-class EarlySpace : public Space {
+class LegacySpace : public Space {
  protected:
-  EarlySpace() { store_.set_feature_level(first_level_with(&FeatureLevel::has_space_budget)); }
+  LegacySpace() { store_.set_feature_level(first_level_with(&FeatureLevel::has_space_budget)); }
 };
 
-KVORUM_COMMAND_TESTS(EarlySpace);
+KVORUM_COMMAND_TESTS(LegacySpace);
 
 std::string noise(size_t bytes, uint64_t seed = 0) {
   std::string text(bytes, '\0');
@@ -214,7 +214,7 @@ TEST_P(Space, RecordsNoReplacedValuesWithoutRoom) {
   EXPECT_LT(run.applied().history.bytes, with_room + 200);
 }
 
-TEST_P(EarlySpace, RenewsLocksAndRegistrationsWithoutAnyRoom) {
+TEST_P(LegacySpace, RenewsLocksAndRegistrationsWithoutAnyRoom) {
   run("SET lock mine PX 1000");
   run("SET lasting 1");
   room(0);
@@ -229,7 +229,7 @@ TEST_P(EarlySpace, RenewsLocksAndRegistrationsWithoutAnyRoom) {
   expect_refused(words("SET lasting 1"));
 }
 
-TEST_P(EarlySpace, JudgesATransactionAsAWhole) {
+TEST_P(LegacySpace, JudgesATransactionAsAWhole) {
   run.run({"SET", "string", std::string(1000, 'v')});
   run("SET short 1");
   make_hash("hash", 1000, 100);
@@ -243,7 +243,7 @@ TEST_P(EarlySpace, JudgesATransactionAsAWhole) {
   EXPECT_EQ(run.exec({in_database(1, {"FLUSHDB"}), words("SET third 1")}), "[OK, OK]");
 }
 
-TEST_P(EarlySpace, CountsNeitherIndexesNorRewrittenValues) {
+TEST_P(LegacySpace, CountsNeitherIndexesNorRewrittenValues) {
   run.run({"SET", "zeros", std::string(60'000, '\0'), "EX", "100"});
   run("SET lasting 1");
   run("RPUSH waiting job");
@@ -388,7 +388,7 @@ TEST_P(Space, LeavesTheSpareToWritesThatDrainOrRearrange) {
   expect_refused(words("SET k v"));
 }
 
-TEST_P(EarlySpace, DoesNotCountTheSameRowsAgainAndAgain) {
+TEST_P(LegacySpace, DoesNotCountTheSameRowsAgainAndAgain) {
   run.keep_history(0);
   room(1 << 20);
   const Words set{"SET", "k", std::string(100'000, 'v')};

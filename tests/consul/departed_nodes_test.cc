@@ -19,7 +19,7 @@ struct Departed : ::testing::Test, registry::OfflineRegistry {
          .commands = {{"DEL", renewal_of(index.layout(), node)[1]}},
          .renewal = {}});
   }
-  void look_after(Monotonic time) {
+  void tick(Monotonic time) {
     now += time;
     for (const registry::Plan& plan : departed.look(index, {"member"}, now)) run(plan);
   }
@@ -34,12 +34,12 @@ TEST_F(Departed, AnAgentGoesWithItsInstancesButAMemberStays) {
     set(fmt::format("services/web/a@{}", name), R"({"host":"192.0.2.1","consul":{}})");
     lapse(name);
   }
-  look_after({});
+  tick({});
   beat({"returns", "returns", "192.0.2.1"});
-  look_after(kDeadAgentStays / 2);
+  tick(kDeadAgentStays / 2);
   lapse("returns");
   EXPECT_EQ(index.instances_of("web").size(), 3U);
-  look_after(kDeadAgentStays / 2);
+  tick(kDeadAgentStays / 2);
   EXPECT_EQ(index.node("agent"), nullptr);
   EXPECT_EQ(index.instances_of("web").size(), 2U);
 }
@@ -51,8 +51,8 @@ TEST_F(Departed, TheNameOfACallerGoesOnceNothingUsesIt) {
   }
   set("services/_nodes/external", R"({"consul":{"address":"192.0.2.2"}})");
   set("services/web/a@busy", R"({"host":"192.0.2.1","consul":{}})");
-  look_after({});
-  look_after(kUnusedNameStays);
+  tick({});
+  tick(kUnusedNameStays);
   EXPECT_EQ(index.node("idle"), nullptr);
   EXPECT_NE(index.node("busy")->record, nullptr);
   EXPECT_NE(index.node("external"), nullptr);

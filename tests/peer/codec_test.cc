@@ -256,7 +256,7 @@ TEST(Codec, SurvivesEveryCutAndManyMutations) {
 }
 
 TEST(Codec, TakesTheMessageOfAMemberThatDoesNotKnowTheLevelForANoteThatNobodyHears) {
-  const auto message = decode(std::vector<std::string_view>{"publish", "0", "channel", "text"});
+  const auto message = decode({"publish", "0", "channel", "text"});
   ASSERT_TRUE(message.has_value());
   EXPECT_EQ(std::get<Request>(*message).id, 0U);
 }

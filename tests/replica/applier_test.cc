@@ -317,10 +317,10 @@ TEST_F(ApplierTest, DropsUnwantedEventsAfterTheCommitAlsoWithoutAHistory) {
   EXPECT_THAT(listener_.heard, ElementsAre("done 2/1", "0 events"));
 }
 
-class EarlyExecution : public ApplierTest {
+class Speculation : public ApplierTest {
  protected:
-  EarlyExecution() {
-    applier_.allow_early_execution();
+  Speculation() {
+    applier_.allow_speculation();
     state_.feature_level.store(FeatureLevel(10));
     state_.space.publish(std::nullopt);
   }
@@ -343,10 +343,10 @@ class EarlyExecution : public ApplierTest {
     EXPECT_EQ(state_.applied_index.load(), 0u);
     EXPECT_EQ(store_.get().new_reader()->begin().applied_state().key_count, 0u);
   }
-  bool executes_early(const CommittedEntry& entry) {
+  bool speculates(const CommittedEntry& entry) {
     applier_.post_proposed(entry);
     applier_.drain();
-    return applier_.has_executed_early();
+    return applier_.has_speculation();
   }
   void commit(const CommittedEntry& entry) { applier_.post_apply({entry}); }
   std::string run(std::string_view line) {
@@ -358,46 +358,46 @@ class EarlyExecution : public ApplierTest {
   const std::vector<std::string> one_reply_{":1\r\n"};
 };
 
-TEST_F(EarlyExecution, ShowsAnEntryOnlyAfterItsCommitAndExecutesItOnce) {
-  ASSERT_TRUE(executes_early(logged_));
+TEST_F(Speculation, ShowsAnEntryOnlyAfterItsCommitAndExecutesItOnce) {
+  ASSERT_TRUE(speculates(logged_));
   expect_nothing_shown();
   applier_.post_apply({logged_, increment(1, 2, "n")});
   EXPECT_EQ(run("INCR n"), "3");
   EXPECT_THAT(listener_.replies, ElementsAre(":1\r\n", ":2\r\n"));
 }
 
-TEST_F(EarlyExecution, IsRepeatedIfTheCommitComesLate) {
-  ASSERT_TRUE(executes_early(logged_));
+TEST_F(Speculation, IsRepeatedIfTheCommitComesLate) {
+  ASSERT_TRUE(speculates(logged_));
   for (const bool is_open : {true, false}) {
     applier_.tick();
     applier_.drain();
-    ASSERT_EQ(applier_.has_executed_early(), is_open);
+    ASSERT_EQ(applier_.has_speculation(), is_open);
   }
   expect_nothing_shown();
   commit(logged_);
   applier_.drain();
-  ASSERT_FALSE(executes_early(increment(1, 2, "n"))) << "the next may be late too";
+  ASSERT_FALSE(speculates(increment(1, 2, "n"))) << "the next may be late too";
   EXPECT_EQ(run("INCR n"), "2");
   EXPECT_EQ(listener_.replies, one_reply_);
 }
 
-TEST_F(EarlyExecution, LetsACheckpointThroughWhenTheNodeStops) {
-  ASSERT_TRUE(executes_early(logged_));
-  applier_.end_early_execution();
+TEST_F(Speculation, LetsACheckpointThroughWhenTheNodeStops) {
+  ASSERT_TRUE(speculates(logged_));
+  applier_.stop_speculating();
   applier_.drain();
-  ASSERT_FALSE(applier_.has_executed_early());
+  ASSERT_FALSE(applier_.has_speculation());
   EXPECT_TRUE(store_.get().checkpoint());
   expect_nothing_shown();
 }
 
-TEST_F(EarlyExecution, DoesNotBeginAfterTheNodeHasBegunToStop) {
+TEST_F(Speculation, DoesNotBeginAfterTheNodeHasBegunToStop) {
   applier_.post_proposed(logged_);
-  applier_.end_early_execution();
+  applier_.stop_speculating();
   applier_.drain();
-  EXPECT_FALSE(applier_.has_executed_early());
+  EXPECT_FALSE(applier_.has_speculation());
 }
 
-TEST_F(EarlyExecution, IsTakenBackBeforeTheLogWaitsForASlowDisk) {
+TEST_F(Speculation, IsTakenBackBeforeTheLogWaitsForASlowDisk) {
   const auto persist = [this](const CommittedEntry& committed) {
     raft::PersistRequest request;
     request.entries = {committed.entry};
@@ -409,46 +409,46 @@ TEST_F(EarlyExecution, IsTakenBackBeforeTheLogWaitsForASlowDisk) {
   persist(logged_);
   clock_.step = {};
   ASSERT_FALSE(log_writer_->quick());
-  ASSERT_TRUE(executes_early(logged_));
+  ASSERT_TRUE(speculates(logged_));
   files_.stall_syncs();
   persist(increment(1, 2, "n"));
   EXPECT_EQ(state_.wal_syncs.load(), 2U);
-  EXPECT_FALSE(applier_.has_executed_early());
+  EXPECT_FALSE(applier_.has_speculation());
 }
 
-TEST_F(EarlyExecution, LeavesNoTraceIfAnotherEntryTakesItsPlace) {
-  ASSERT_TRUE(executes_early(logged_));
+TEST_F(Speculation, LeavesNoTraceIfAnotherEntryTakesItsPlace) {
+  ASSERT_TRUE(speculates(logged_));
   commit(increment(2, 1, "other"));
   EXPECT_EQ(run("EXISTS n"), "0");
   EXPECT_EQ(run("EXISTS other"), "1");
   EXPECT_EQ(listener_.replies, one_reply_);
 }
 
-TEST_F(EarlyExecution, GivesEventsToAClientThatBeganToListenDuringTheSync) {
-  ASSERT_TRUE(executes_early(logged_));
+TEST_F(Speculation, GivesEventsToAClientThatBeganToListenDuringTheSync) {
+  ASSERT_TRUE(speculates(logged_));
   state_.interest.add_all();
   commit(logged_);
   applier_.drain();
   EXPECT_EQ(listener_.heard, (std::vector<std::string>{"executed 2/1: 1", "1 events", "done 2/1"}));
 }
 
-TEST_F(EarlyExecution, DoesNotAnswerABatchThatTimedOutDuringTheSync) {
-  ASSERT_TRUE(executes_early(logged_));
+TEST_F(Speculation, DoesNotAnswerABatchThatTimedOutDuringTheSync) {
+  ASSERT_TRUE(speculates(logged_));
   EXPECT_TRUE(logged_.origin->claim_answer());
   commit({logged_.entry, std::nullopt});
   EXPECT_EQ(run("INCR n"), "2");
   EXPECT_TRUE(listener_.replies.empty());
 }
 
-TEST_F(EarlyExecution, IsNotForAnEntryThatMayNotFit) {
+TEST_F(Speculation, IsNotForAnEntryThatMayNotFit) {
   state_.space.publish(command::SpaceBudget{.limit = 1 << 20});
-  EXPECT_FALSE(executes_early(logged_));
+  EXPECT_FALSE(speculates(logged_));
 }
 
-TEST_F(EarlyExecution, IsOnlyForTheNextEntry) {
-  EXPECT_FALSE(executes_early(increment(1, 2, "n")));
+TEST_F(Speculation, IsOnlyForTheNextEntry) {
+  EXPECT_FALSE(speculates(increment(1, 2, "n")));
   commit(logged_);
-  EXPECT_FALSE(executes_early(logged_));
+  EXPECT_FALSE(speculates(logged_));
 }
 
 TEST_F(ApplierTest, RollsBackAScriptThatFollowsBriefEntries) {

@@ -53,18 +53,18 @@ TEST_F(BatchOrderTest, KnowsWhoseTurnItIs) {
   lead(4);
   EXPECT_EQ(order_.turn_of(batch(4)), Turn::kKnown);
   EXPECT_EQ(order_.turn_of(batch(5)), Turn::kNow);
-  EXPECT_EQ(order_.turn_of(batch(6)), Turn::kEarly);
+  EXPECT_EQ(order_.turn_of(batch(6)), Turn::kOutOfOrder);
   order_.proposed(batch(5), raft::Index(11));
   EXPECT_EQ(order_.turn_of(batch(5)), Turn::kKnown);
   EXPECT_EQ(order_.turn_of(batch(6)), Turn::kNow);
   EXPECT_EQ(order_.turn_of(batch(1, 100, kOtherProposer)), Turn::kNow);
-  EXPECT_EQ(order_.turn_of(batch(2, 100, kOtherProposer)), Turn::kEarly);
+  EXPECT_EQ(order_.turn_of(batch(2, 100, kOtherProposer)), Turn::kOutOfOrder);
 }
 
 TEST_F(BatchOrderTest, BeginsANewSessionWithItsFirstBatch) {
   lead(4);
   order_.proposed(batch(5), raft::Index(11));
-  EXPECT_EQ(order_.turn_of(batch(2, 101)), Turn::kEarly);
+  EXPECT_EQ(order_.turn_of(batch(2, 101)), Turn::kOutOfOrder);
   EXPECT_EQ(order_.turn_of(batch(1, 101)), Turn::kNow);
   order_.proposed(batch(1, 101), raft::Index(12));
   EXPECT_EQ(order_.turn_of(batch(2, 101)), Turn::kNow);
@@ -74,8 +74,8 @@ TEST_F(BatchOrderTest, BeginsANewSessionWithItsFirstBatch) {
 TEST_F(BatchOrderTest, KnowsNothingBeforeAnEntryOfItsTermIsExecuted) {
   order_.executed(entry_id(2, 9), {{kNode, 100, 4, raft::Index(9)}});
   order_.begin_term(raft::Term(3));
-  EXPECT_EQ(order_.turn_of(batch(4)), Turn::kEarly);
-  EXPECT_EQ(order_.turn_of(batch(5)), Turn::kEarly);
+  EXPECT_EQ(order_.turn_of(batch(4)), Turn::kOutOfOrder);
+  EXPECT_EQ(order_.turn_of(batch(5)), Turn::kOutOfOrder);
   ASSERT_TRUE(hold(5));
   EXPECT_TRUE(released().empty());
   // The log held more batches than had been executed before.

@@ -91,20 +91,20 @@ TEST(FeatureLevel, ACommandAboveTheLevelNamesTheMemberToUpgrade) {
   NodeState state;
   command::CommandSpec spec;
   spec.name = "future";
-  EXPECT_THAT(too_early(spec, {}, state), IsEmpty());
+  EXPECT_THAT(level_refusal(spec, {}, state), IsEmpty());
   spec.level = kFeatureLevelMax;
   state.level_held_back_by = 17;
   state.applied_index = 1;
-  EXPECT_THAT(too_early(spec, {}, state), HasSubstr("upgrade node 17"));
+  EXPECT_THAT(level_refusal(spec, {}, state), HasSubstr("upgrade node 17"));
   state.feature_level = kFeatureLevelMax;
-  EXPECT_THAT(too_early(spec, {}, state), IsEmpty());
+  EXPECT_THAT(level_refusal(spec, {}, state), IsEmpty());
 }
 
 TEST(FeatureLevel, ANodeThatHasJustJoinedLetsClientsRetry) {
   NodeState state;
   command::CommandSpec spec;
   spec.level = kFeatureLevelMax;
-  EXPECT_THAT(too_early(spec, {}, state), HasSubstr("TRYAGAIN"));
+  EXPECT_THAT(level_refusal(spec, {}, state), HasSubstr("TRYAGAIN"));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // What scripts pay for, and what they may do, from the level kAnySize on.
 
 #include "base/feature_level.h"
-#include "script/tariff.h"
+#include "script/cost_model.h"
 #include "script_fixture.h"
 
 namespace kvorum::script {
@@ -72,7 +72,7 @@ TEST_F(ScriptTest, CommandsThatChangeAndReturnLittleAreChargedForTheirWork) {
 TEST_F(ScriptTest, ABillionStepsPayForThreeMillionSimpleCalls) {
   constexpr uint64_t kCalls = 1500;
   limits_.script_steps_max =
-      kAnySizeTariff.meter_steps(1'000'000'000) / 3'000'000 * kCalls / 2;  // doubled
+      kAnySizeCosts.meter_steps(1'000'000'000) / 3'000'000 * kCalls / 2;  // doubled
   for (const char* call : {"'set', 'key:' .. i, i", "'get', 'key:' .. i", "'incr', 'n'",
                            "'hset', 'hash', i, i", "'sadd', 'set', i", "'rpush', 'list', i"}) {
     EXPECT_EQ(eval(fmt::format("for i = 1, {} do redis.call({}) end", kCalls, call)), "(nil)")

@@ -13,7 +13,7 @@ namespace {
 
 struct CountedSample {
   std::string source;
-  Words outcomes;  // by tariff
+  Words outcomes;  // by cost model
 };
 
 std::string read_testdata(const std::string& name) {
@@ -57,19 +57,19 @@ class StepCounts : public ScriptTest {
   }
 };
 
-TEST_F(StepCounts, AreAsRecordedForTheFirstTariff) {
+TEST_F(StepCounts, AreAsRecordedForTheFirstCostModel) {
   expect_outcomes(kScripts, 0);
 }
 
-TEST_F(StepCounts, AreAsRecordedForTheAnySizeTariff) {
+TEST_F(StepCounts, AreAsRecordedForTheAnySizeCostModel) {
   expect_outcomes(kAnySize, 1);
 }
 
-TEST_F(StepCounts, AreAsRecordedForTheRedis8Tariff) {
+TEST_F(StepCounts, AreAsRecordedForTheRedis8CostModel) {
   expect_outcomes(kRedis8, 2);
 }
 
-TEST_F(StepCounts, AreAsRecordedAtTheLastLevelOfTheRedis8Tariff) {
+TEST_F(StepCounts, AreAsRecordedAtTheLastLevelOfTheRedis8CostModel) {
   expect_outcomes(kSites, 2);
 }
 

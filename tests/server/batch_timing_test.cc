@@ -1,4 +1,4 @@
-#include "server/client/batch_timing.h"
+#include "server/writes/batch_timing.h"
 
 #include <gtest/gtest.h>
 
@@ -75,15 +75,15 @@ TEST(BatchTiming, GivesUpOnWritersThatStayAwayAndOnADiskThatHangs) {
   EXPECT_EQ(timing.decide(5, true, 2020ms), BatchNext::kSend);
 }
 
-TEST(BatchTiming, GathersOnlyWhileTheDiskTakesMostOfACommit) {
+TEST(BatchTiming, GroupsCommitsOnlyWhileTheDiskTakesMostOfOne) {
   BatchTiming timing;
   timing.note_commit(30ms);
   timing.note_syncs(1, 2ms, true);
-  EXPECT_FALSE(timing.gathers());
+  EXPECT_FALSE(timing.groups_commits());
   timing.note_commit(30ms);
   timing.note_commit(3ms);
   timing.note_syncs(2, 4ms, true);
-  EXPECT_TRUE(timing.gathers());
+  EXPECT_TRUE(timing.groups_commits());
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -70,7 +70,7 @@ TEST(LoopChannel, DeliversNotesOnceAndInOrderAlthoughPacketsAreLost) {
     for (auto [from, to] : {std::pair(&one, &two), std::pair(&two, &one)}) {
       while (!from->sent.empty())
         random() % 3 == 0 ? from->sent.pop_front() : from->deliver_to(*to);
-      from->channel.look_after();
+      from->channel.tick();
     }
     clock.advance_ms(50);
   }
@@ -92,7 +92,7 @@ TEST(LoopChannel, SendsALargeNoteOnceAlthoughTheBulkConnectionIsSlow) {
       while (!from->sent.empty() && (with_bulk || !is_bulk(from->sent.front())))
         from->deliver_to(*to);
       clock.advance_ms(50);
-      to->channel.look_after();
+      to->channel.tick();
     }
   };
   const std::string large(10 * kOrderedNoteBytesMax, 'k');

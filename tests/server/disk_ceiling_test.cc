@@ -1,4 +1,4 @@
-#include "server/client/cache/disk_ceiling.h"
+#include "server/cache/disk_ceiling.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // Commands that only read, while the engine gives up their view or another client writes.
 
-#include "server/client/local_reader.h"
+#include "server/reads/local_reader.h"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@
 
 #include "command/families.h"
 #include "command/table.h"
-#include "server/client/transaction_reads.h"
+#include "server/client/dispatch/transaction_reads.h"
 #include "state/keyspace.h"
 
 namespace kvorum::server {

@@ -1,7 +1,7 @@
 // Reads of very many elements run on a thread of their own. Clients must not notice anything but
 // that nobody waits for them.
 
-#include "server/client/long_reads.h"
+#include "server/client/dispatch/long_reads.h"
 
 #include <atomic>
 #include <string>

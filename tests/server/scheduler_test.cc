@@ -246,7 +246,7 @@ TEST_F(ReadPointsTest, AreAskedForAgainUntilTheirTimeIsOver) {
     EXPECT_EQ(first_.deadlines.expired_to, 0U);
     points_.answered(read(100), false, {});
     pass(1s);
-    points_.look_after();
+    points_.tick();
     retry_read();
   }
   EXPECT_EQ(resumed_.size(), 6U) << "once after each refusal, and once by the deadline";

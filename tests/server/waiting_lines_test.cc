@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/splitmix64.h"
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 #include "server/client/waiting/pushes_in_flight.h"
 #include "server/client/waiting/waiter_exchange.h"
 

@@ -86,7 +86,8 @@ EVERYTHING = [*MODULES, "tests", "benchmarks"]
 
 # The folders of src/server from the bottom: a file includes none above its own. The files beside
 # them are below all of them.
-SERVER_FOLDERS = ["topology", "session", "watch", "client", "rdb", "commands"]
+SERVER_FOLDERS = ["topology", "session", "watch", "reads", "writes", "settings", "cache"]
+SERVER_FOLDERS += ["channel", "client", "rdb", "commands"]
 
 # A library, how code names it, and the one module that may (its tests and benchmarks may too).
 LIBRARIES = [
@@ -121,7 +122,7 @@ MUTEX_HOLDERS = {  # path: why it may
     "storage/store/frozen_files.cc": "the engine calls it from its own threads",
     "src/client/credentials.": "the threads of a subcommand share the login that last worked",
     "src/base/mailbox.h": "all hand-over between threads goes through it",
-    "src/server/client/long_reads.": "a mailbox has one receiver, and these threads share a queue",
+    "src/server/client/dispatch/long_reads.": "several threads share one queue",
     "src/base/queued_sink.cc": "any thread logs, drops the oldest lines, and waits for its own",
     "src/node/audit/audit_writer.": "counts what it drops, and may leave its thread behind",
     "src/base/thread_stacks.cc": "the size of new threads' stacks is a setting of the process",
@@ -434,6 +435,8 @@ def names_up_to_the_floor(header):
 
 @rule
 def only_replay_knows_older_levels(tree):
+    if LEVELS_HEADER not in tree.files:
+        return
     predicates, constants = names_up_to_the_floor(tree.code(LEVELS_HEADER))
     older = re.compile(
         rf"(?:[lL]evel(?:\(\))?(?:\.load\([\w:]*\))?(?:\.|->|::))({'|'.join(predicates)})\b"

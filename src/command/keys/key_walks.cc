@@ -188,7 +188,7 @@ void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
   const UnixMillis first_deadline = keys.view().first_deadline();
   // Until the repair has ended, some stored names belong to no key (KeyStore::repair).
   const bool may_hide = (first_deadline != 0 && first_deadline <= keys.now()) ||
-                        !keys.feature_level().has_early_keys_kept() ||
+                        !keys.feature_level().has_legacy_keys_kept() ||
                         keys.keys().databases().recount_from() != nullptr;
   std::erase_if(page.keys,
                 [&](const std::string& key) { return !wanted(keys, key, *options, may_hide); });
@@ -201,9 +201,9 @@ void scan(Keyspace& keys, Args args, ReplyWriter& reply) {
 void randomkey(Keyspace& keys, Args, ReplyWriter& reply) {
   for (int draw = 0; draw < kRandomDraws; ++draw) {
     // A script may write what it has drawn.
-    constexpr uint64_t kStepsOfEarlyKey = 10'000;
-    if (keys.in_write() && !keys.spend(kStepsOfEarlyKey)) return reply.leave_out();
-    const auto choose = keys.in_write() ? &KeyStore::early_key : &KeyStore::random_key;
+    constexpr uint64_t kStepsOfLegacyKey = 10'000;
+    if (keys.in_write() && !keys.spend(kStepsOfLegacyKey)) return reply.leave_out();
+    const auto choose = keys.in_write() ? &KeyStore::legacy_key : &KeyStore::random_key;
     const std::optional<std::string> key =
         (keys.keys().*choose)(keys.database(), keys.next_random());
     if (!key) return reply.null();

@@ -376,9 +376,9 @@ uint64_t returned_by_xautoclaim(Keyspace& keys, Args args) {
   uint64_t looks = 0;
   group->for_each_pending(options->from, [&](StreamId id, const PendingEntry& pending) {
     if (idle_time(keys.now(), pending) >= options->idle_min) bytes += stream.bytes_of(id);
-    return ++looks < std::min(options->most, kEarlySizeLimits.delivered_max);
+    return ++looks < std::min(options->most, kLegacySizeLimits.delivered_max);
   });
-  if (looks < kEarlySizeLimits.delivered_max) return bytes;
+  if (looks < kLegacySizeLimits.delivered_max) return bytes;
   const uint64_t most =
       std::min({options->most, group->pending(), keys.size_limits().delivered_max});
   return std::max(bytes, bytes / looks * most);

@@ -315,7 +315,7 @@ void xreadgroup(Keyspace& keys, Args args, ReplyWriter& reply) {
 // Many entries are judged by the first ones.
 uint64_t returned_by_claim_option(UnixMillis now, const StreamReadRequest& request, Stream& stream,
                                   StreamGroup& group) {
-  DeliveryBudget budget(kEarlySizeLimits);
+  DeliveryBudget budget(kLegacySizeLimits);
   uint64_t entries = 0;
   uint64_t bytes = 0;
   group.for_each_maybe_idle(now, *request.claim_ms, [&](StreamId id) {
@@ -334,7 +334,7 @@ uint64_t returned_by_group_read(Keyspace& keys, Args args) {
   ReplyWriter reply(unused, resp::Protocol::kResp2);
   const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
   if (!request) return 0;
-  DeliveryBudget budget(kEarlySizeLimits);
+  DeliveryBudget budget(kLegacySizeLimits);
   uint64_t bytes = 0;
   for (size_t i = 0; i < request->keys.size() && !budget.spent(); ++i) {
     const std::optional<Record> record = peek_value(keys, request->keys[i], ValueType::kStream);

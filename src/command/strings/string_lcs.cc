@@ -17,7 +17,7 @@ namespace {
 
 // The maximum product of the lengths: that of Redis, and the one below kAnySize.
 constexpr uint64_t kLcsCellsMax = 128 << 20;
-constexpr uint64_t kLcsCellsMaxEarly = 16 << 20;
+constexpr uint64_t kLegacyLcsCellsMax = 16 << 20;
 
 struct LcsOptions {
   bool length = false;
@@ -185,13 +185,13 @@ void lcs(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!b_size) return;
   const std::optional<LcsOptions> options = parse_lcs_options(args, reply);
   if (!options) return;
-  const bool early = !keys.feature_level().has_any_size();
-  if (*a_size + 1 > (early ? kLcsCellsMaxEarly : kLcsCellsMax) / (*b_size + 1)) {
+  const bool legacy = !keys.feature_level().has_any_size();
+  if (*a_size + 1 > (legacy ? kLegacyLcsCellsMax : kLcsCellsMax) / (*b_size + 1)) {
     return reply.error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
   const uint64_t cells = *a_size * *b_size;
-  if (!keys.spend(early ? cells : cells / 16 + *a_size + *b_size)) return reply.leave_out();
+  if (!keys.spend(legacy ? cells : cells / 16 + *a_size + *b_size)) return reply.leave_out();
   if (cells > 0 && *a_size + *b_size > working_bytes_max(keys, reply)) return reply.leave_out();
   const std::string a = compared_bytes(keys, args[1], cells > 0 ? *a_size : 0);
   const std::string b = compared_bytes(keys, args[2], cells > 0 ? *b_size : 0);

@@ -34,7 +34,7 @@ LiveCatalog::LiveCatalog(net::EventLoop& loop, const Settings& settings, Backend
       on_change_(std::move(on_change)),
       shared_(shared),
       live_(shared),
-      timer_(loop, [this] { look_after(); }),
+      timer_(loop, [this] { tick(); }),
       // Whoever has abandoned the catalog may still be using it.
       abandoned_timer_(loop,
                        [this] {
@@ -116,7 +116,7 @@ void LiveCatalog::start_checks() {
 
 // Loading takes a small share of the time, however often a group that does not fit changes. A
 // single repair does not wait for that.
-void LiveCatalog::look_after() {
+void LiveCatalog::tick() {
   constexpr int kPausesPerLoadMax = 20;
   warnings_ = 0;
   warned_key_.clear();

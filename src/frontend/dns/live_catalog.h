@@ -53,7 +53,7 @@ class LiveCatalog final : private client::LiveRegistry::Consumer {
   // Without an error, the catalog is only loaded again.
   void give_up(const client::Error* why, std::chrono::milliseconds pause = {});
   void leave(const client::Error* why);
-  void look_after();
+  void tick();
   void warn_about(const std::string& key, std::string_view problem);
 
   net::EventLoop& loop_;
@@ -72,7 +72,7 @@ class LiveCatalog final : private client::LiveRegistry::Consumer {
   bool is_loaded_ = false;
   bool is_awaited_ = false;  // a view was changing
   std::string last_failure_;
-  size_t warnings_ = 0;     // since the last look_after()
+  size_t warnings_ = 0;     // since the last tick()
   std::string warned_key_;  // so that a collection gets one warning, not one for each element
   size_t checks_ = 0;       // in flight
   Monotonic checks_begun_{0};

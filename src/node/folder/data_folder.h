@@ -36,7 +36,7 @@ namespace kvorum::server {
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
 //   <data>/loading    empty, from before `identity` until the files of Redis are loaded
 //   <data>/redis-files   checked lines, in place of Redis: server/rdb/redis_files_record.h
-//   <data>/configured-users   text, if any: server/client/settings/earlier_reports.cc
+//   <data>/configured-users   text, if any: server/settings/earlier_reports.cc
 //   <data>/wal/       the write-ahead log
 //   <data>/store/     the state machine
 //   <data>/store.damaged/   the store that the last rebuild replaced; it may be removed

@@ -13,7 +13,7 @@
 #include "peer/handshake.h"
 #include "peer/snapshot_protocol.h"
 #include "raft/configuration.h"
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 
 namespace kvorum::server {
 
@@ -111,7 +111,7 @@ void Peers::start() {
 void Peers::post_look() {
   identity_->post(&identity::Core::look);
   if (users_known_.load()) note_users_known();
-  look_after_secret();
+  maintain_secret();
   first_calls_.expect(*members(), self_.id);
 }
 
@@ -245,7 +245,7 @@ void Peers::peer_linked(raft::NodeId peer) {
   identity_->tell([peer](identity::Core& core) { core.set_linked(peer, true); });
   raft_->post(replica::RaftStage::Linked{peer});
   identity_->post_file_work([this, peer] { secret_.linked(peer); });
-  look_after_secret();
+  maintain_secret();
 }
 
 void Peers::peer_unlinked(raft::NodeId peer) {

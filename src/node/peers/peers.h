@@ -130,7 +130,7 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   // These are in peers_access.cc.
   GeneratedSecret::Host secret_host(const DataFolder& folder);
   void begin_access();
-  void look_after_secret();
+  void maintain_secret();
   void access_changed(const peer::Access& access);
   void explain_closed_port() const;
   bool trusts_strangers() const;

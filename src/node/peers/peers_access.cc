@@ -34,7 +34,7 @@ void Peers::begin_access() {
   access_.change([](PeerAccess::Facts& facts) { facts.awaits_users = facts.generated.is_agreed; });
 }
 
-void Peers::look_after_secret() {
+void Peers::maintain_secret() {
   if (network_->port() == 0 || state_.read_only.load()) return;
   raft_->post(replica::RaftStage::Inspect{[this](const raft::CoreStatus& status) {
     std::optional<GeneratedSecret::Lead> lead;

@@ -28,7 +28,7 @@ void BatchOrder::executed(raft::EntryId last, std::vector<storage::Proposer> pro
 }
 
 Turn BatchOrder::turn_of(const command::BatchIdentity& identity) const {
-  if (!known()) return Turn::kEarly;
+  if (!known()) return Turn::kOutOfOrder;
   Place last;
   const storage::Proposer* executed = storage::find_proposer(executed_, identity.node);
   if (executed != nullptr) last = {executed->incarnation, executed->sequence};
@@ -37,7 +37,7 @@ Turn BatchOrder::turn_of(const command::BatchIdentity& identity) const {
   const Place place(identity.incarnation, identity.sequence);
   if (place <= last) return Turn::kKnown;
   const uint64_t before = identity.incarnation == last.first ? last.second : 0;
-  return identity.sequence == before + 1 ? Turn::kNow : Turn::kEarly;
+  return identity.sequence == before + 1 ? Turn::kNow : Turn::kOutOfOrder;
 }
 
 void BatchOrder::proposed(const command::BatchIdentity& identity, raft::Index index) {
@@ -67,7 +67,7 @@ bool BatchOrder::release(raft::NodeId node, Proposals& proposals, const Propose&
     const size_t bytes = data.size();
     const command::BatchIdentity identity{node, place.first, place.second};
     const Turn turn = turn_of(identity);
-    if (turn == Turn::kEarly) return true;
+    if (turn == Turn::kOutOfOrder) return true;
     if (turn == Turn::kNow && !propose(identity, data)) return false;
     held_bytes_ -= bytes;
     next = proposals.held.erase(next);

@@ -1,6 +1,6 @@
 // BatchOrder: what a leader knows about the batches that every node has proposed through it. It
 // brings them into the order in which the state machine executes them (command/batch.h), because a
-// batch that enters the log too early has no effect. Early batches are held until those before them
+// batch that enters the log too early has no effect. Such batches are held until those before them
 // have arrived, and duplicates are recognized. Pure; owned by the raft stage.
 #pragma once
 
@@ -19,15 +19,15 @@
 namespace kvorum::replica {
 
 enum class Turn : uint8_t {
-  kNow,    // propose it
-  kKnown,  // it is in the log, was executed, or can never be: do nothing
-  kEarly,  // a batch before it is missing
+  kNow,         // propose it
+  kKnown,       // it is in the log, was executed, or can never be: do nothing
+  kOutOfOrder,  // a batch before it is missing
 };
 
 class BatchOrder {
  public:
-  // The leader does not know which batches earlier terms left in the log. So every batch is early
-  // until an entry of this term is executed.
+  // The leader does not know which batches earlier terms left in the log. So every batch is out of
+  // order until an entry of this term is executed.
   void begin_term(raft::Term term);
   bool known() const { return executed_term_ == term_; }
   // Entries up to `last` were executed; `proposers` is what the state machine remembers.
@@ -38,8 +38,8 @@ class BatchOrder {
   // The batch was proposed, as the entry `index`.
   void proposed(const command::BatchIdentity& identity, raft::Index index);
 
-  // Keeps a batch that is early, or that the log has no room for. Returns false if there is no
-  // room.
+  // Keeps a batch that is out of order, or that the log has no room for. Returns false if there is
+  // no room.
   [[nodiscard]] bool hold(const command::BatchIdentity& identity, std::string data);
   // Passes the held batches whose turn has come to `propose`, in order, until it returns false.
   // If `propose` accepts a batch, it calls proposed() and may move from `data`.

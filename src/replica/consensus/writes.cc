@@ -88,7 +88,7 @@ bool Writes::send_batch(const std::string& data, const PendingBatches::Copy& cop
     const command::BatchIdentity identity = *command::identity_of(data);
     const Turn turn = order_.turn_of(identity);
     if (turn == Turn::kKnown) return true;
-    if (turn == Turn::kEarly || !may_propose(data)) return false;
+    if (turn == Turn::kOutOfOrder || !may_propose(data)) return false;
     propose(copy(), identity);
     return true;
   }
@@ -124,7 +124,7 @@ bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string 
   if (core_.role() != raft::Role::kLeader || !time_.known()) return false;
   const Turn turn = order_.turn_of(identity);
   if (turn == Turn::kKnown) return true;
-  if (turn == Turn::kEarly || !may_propose(data)) {
+  if (turn == Turn::kOutOfOrder || !may_propose(data)) {
     return order_.hold(identity, std::move(data));
   }
   propose(std::move(data), identity);
@@ -178,7 +178,7 @@ std::optional<BatchOrigin> Writes::origin_of(const raft::Entry& entry) {
   return pending_batches_.hand_over(*identity, entry.id.index);
 }
 
-std::optional<CommittedEntry> Writes::for_early_execution(const raft::EntryPtr& entry) {
+std::optional<CommittedEntry> Writes::for_speculation(const raft::EntryPtr& entry) {
   if (entry->kind != raft::EntryKind::kCommands) return std::nullopt;
   const std::optional<command::BatchIdentity> identity = command::identity_of(entry->data);
   const BatchOrigin* origin = identity ? pending_batches_.share_origin(*identity) : nullptr;

@@ -73,9 +73,9 @@ class Writes {
   void refuse(const BatchOrigin& origin, std::string_view error);
   // Called for each committed entry before it is executed. Returns who gets its replies.
   std::optional<BatchOrigin> origin_of(const raft::Entry& entry);
-  // For an entry that is about to be logged (Applier::execute_early). Nothing unless it is a brief
+  // For an entry that is about to be logged (Applier::speculate). Nothing unless it is a brief
   // batch of this node's clients.
-  std::optional<CommittedEntry> for_early_execution(const raft::EntryPtr& entry);
+  std::optional<CommittedEntry> for_speculation(const raft::EntryPtr& entry);
   // Entries up to `last` were executed; `proposers` is what the state machine remembers.
   void executed(raft::EntryId last, std::vector<storage::Proposer> proposers);
 

@@ -13,7 +13,7 @@ namespace kvorum::replica {
 
 namespace {
 
-// Intervals for look_after_members().
+// Intervals for maintain_members().
 constexpr uint64_t kLookEveryTicks = 10;
 constexpr uint64_t kAskEveryTicks = 100;
 // Limit for changes in progress. Members send theirs to the leader, and a faulty member must not
@@ -135,7 +135,7 @@ void Administration::committed(raft::EntryId id) {
 
 void Administration::advance(uint64_t tick, UnixMillis now) {
   tick_ = tick;
-  look_after_members(tick, now);
+  maintain_members(tick, now);
   check_.advance(tick, now);
   for (auto change = changes_.begin(); change != changes_.end();) {
     std::optional<End> end = go_on(*change, now);
@@ -229,7 +229,7 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
 
 // Does what nobody has to ask for: replaces members by their successors, makes learners voters,
 // and raises the feature level.
-void Administration::look_after_members(uint64_t tick, UnixMillis now) {
+void Administration::maintain_members(uint64_t tick, UnixMillis now) {
   if (tick < looked_at_ + kLookEveryTicks) return;
   looked_at_ = tick;
   const raft::Configuration& current = core_.configuration();

@@ -129,7 +129,7 @@ class Administration {
   std::optional<End> once_settled() const;
   End moved() const;
   End timed_out(const Change& change) const;
-  void look_after_members(uint64_t tick, UnixMillis now);
+  void maintain_members(uint64_t tick, UnixMillis now);
 
   raft::Core& core_;
   const Ask ask_;

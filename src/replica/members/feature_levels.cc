@@ -33,8 +33,8 @@ std::string too_old_to_join(raft::NodeId node, FeatureLevel supported, FeatureLe
       level, node, supported);
 }
 
-std::string too_early(const command::CommandSpec& spec, command::Args args,
-                      const NodeState& state) {
+std::string level_refusal(const command::CommandSpec& spec, command::Args args,
+                          const NodeState& state) {
   const FeatureLevel needed = command::level_of(spec, args);
   if (needed <= kFeatureLevelFloor) return {};
   // This comes first, because the level is published earlier.

@@ -27,7 +27,8 @@ Status check_feature_level(FeatureLevel level, const std::string& whose);
 std::string too_old_to_join(raft::NodeId node, FeatureLevel supported, FeatureLevel level);
 
 // Why the cluster's level does not allow the command yet; empty when it does.
-std::string too_early(const command::CommandSpec& spec, command::Args args, const NodeState& state);
+std::string level_refusal(const command::CommandSpec& spec, command::Args args,
+                          const NodeState& state);
 
 class FeatureLevels {
  public:

@@ -9,7 +9,7 @@ namespace kvorum::script {
 namespace {
 
 // Each capture and each repetition in a pattern can add a choice. More than these need
-// Tariff::full_lua, and are kept in a value on top of Lua's stack.
+// CostModel::full_lua, and are kept in a value on top of Lua's stack.
 constexpr size_t kLocalChoicesMax = 999;
 
 bool in_byte_range(char byte, char low, char high) {

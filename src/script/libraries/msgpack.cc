@@ -11,7 +11,7 @@ namespace msgpack {
 
 // Deeper tables are packed as nil, which also ends cycles.
 constexpr int kPackDepthMax = 16;
-constexpr int kEarlyUnpackDepthMax = 1000;  // without Tariff::full_lua
+constexpr int kLegacyUnpackDepthMax = 1000;  // without CostModel::full_lua
 constexpr uint64_t kStepsPerPackedValue = 6;
 
 constexpr unsigned kFixMap = 0x80, kFixArray = 0x90, kFixString = 0xa0, kFixNegative = 0xe0;
@@ -182,7 +182,7 @@ class Unpacker {
   void push_table(uint64_t count, int depth) {
     const bool fits = runs_full_lua()
                           ? count == 0 || lua_checkstack(lua_, 3) != 0
-                          : depth < kEarlyUnpackDepthMax && lua_checkstack(lua_, 3) != 0;
+                          : depth < kLegacyUnpackDepthMax && lua_checkstack(lua_, 3) != 0;
     if (!fits) {
       raise_error(lua_, "stack overflow (the input is nested too deeply)");
     }

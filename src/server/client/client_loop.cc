@@ -11,11 +11,11 @@
 #include "config/log_memory.h"
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
-#include "server/client/client_lines.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/dispatch/dispatch.h"
+#include "server/client/dispatch/request_processor.h"
+#include "server/client/introspection/client_lines.h"
+#include "server/client/introspection/slow_notes.h"
 #include "server/client/loops.h"
-#include "server/client/slow_notes.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -51,7 +51,7 @@ class ClientLoop::Client final : public SessionHandler {
   explicit Client(ClientLoop& loop) : loop_(loop) {}
 
   size_t on_input(net::Connection&, std::string_view input) override {
-    return loop_.dispatch_->on_input(session, input);
+    return loop_.processor_->on_input(session, input);
   }
   bool on_input_end(net::Connection&) override { return loop_.on_input_end(session); }
   void on_drained(net::Connection&) override { loop_.on_drained(session); }
@@ -90,26 +90,27 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::L
           }),
       tracking_(context_, reader_, writes_, output_limits_, subscribers_),
       cluster_(std::make_unique<ClusterShare>(context_, scheduler_, reader_, writes_, subscribers_,
-                                              tracking_.redirects(), wind_down_)),
+                                              tracking_.redirects(), connection_drain_)),
       users_(cluster_->parts(), writes_),
       streams_(context_, scheduler_, reader_, subscribers_),
       blocked_writes_(context_, scheduler_, reader_, writes_),
       migrations_(context_, reader_, writes_),
-      wind_down_(context_, scheduler_, writes_, blocked_writes_),
+      connection_drain_(context_, scheduler_, writes_, blocked_writes_),
       left_messages_(context_, cluster_->publisher(), subscribers_),
-      dispatch_(std::make_unique<Dispatch>(Dispatch::Parts{{*this, context_, scheduler_},
-                                                           read_points_,
-                                                           pacing_,
-                                                           output_limits_,
-                                                           memory_,
-                                                           monitors_,
-                                                           reader_,
-                                                           writes_,
-                                                           *cluster_,
-                                                           users_,
-                                                           tracking_,
-                                                           blocked_writes_,
-                                                           wind_down_})),
+      processor_(
+          std::make_unique<RequestProcessor>(RequestProcessor::Parts{{*this, context_, scheduler_},
+                                                                     read_points_,
+                                                                     pacing_,
+                                                                     output_limits_,
+                                                                     memory_,
+                                                                     monitors_,
+                                                                     reader_,
+                                                                     writes_,
+                                                                     *cluster_,
+                                                                     users_,
+                                                                     tracking_,
+                                                                     blocked_writes_,
+                                                                     connection_drain_})),
       housekeeping_(context_.events, [this] { housekeeping(); }),
       deadline_timer_(context_.events,
                       [this] {
@@ -119,8 +120,8 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::L
       queued_events_max_(config().watch.event_queue_size),
       queued_event_bytes_max_(log_memory_of(config()).event_bytes) {
   offer(context_, context_.sessions, tracking_, *cluster_, reader_, memory_, migrations_, monitors_,
-        output_limits_, scheduler_, streams_, subscribers_, dispatch_->transactions(), users_,
-        wind_down_);
+        output_limits_, scheduler_, streams_, subscribers_, processor_->transactions(), users_,
+        connection_drain_);
   loops.enrol(context_);
   loops.enrol<LoopServices>(*this);
   loops.enrol(monitors_);
@@ -206,7 +207,7 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
       return handle(message);
     }
     if (session == nullptr) return left_messages_.outcome(target, reply);
-    dispatch_->outcome(*session, target, reply);
+    processor_->outcome(*session, target, reply);
   });
   if (writes_.congested()) return;
   scheduler_.wake_all(Awaited::kRoom, [timed_out](Session& session) {
@@ -244,11 +245,12 @@ void ClientLoop::handle(Applied& message) {
 void ClientLoop::handle(Reply& message) {
   Session* session = sessions().find(message.request.session);
   if (session != nullptr)
-    dispatch_->replied(*session, message.request.number, std::move(message.reply));
+    processor_->replied(*session, message.request.number, std::move(message.reply));
 }
 
 void ClientLoop::handle(std::unique_ptr<LongRead>& read) {
-  if (Session* session = sessions().find(read->session)) dispatch_->long_read_done(*session, *read);
+  if (Session* session = sessions().find(read->session))
+    processor_->long_read_done(*session, *read);
 }
 
 void ClientLoop::handle(Accepted& message) {
@@ -343,7 +345,7 @@ bool ClientLoop::on_input_end(Session& session) {
 void ClientLoop::on_drained(Session& session) {
   subscribers_.feed().on_room(session);
   pacing_.drained(session);
-  wind_down_.drained(session);
+  connection_drain_.drained(session);
   if (session.rdb.on_drained) session.rdb.on_drained();
 }
 
@@ -383,7 +385,7 @@ void ClientLoop::finish_turn() {
   if (!writes_.finish_turn()) events().look_again();
   read_points_.finish_turn();
   // 5. Nothing reads any more, so the view is released.
-  dispatch_->finish_turn();
+  processor_->finish_turn();
   reader_.finish_turn();
   report_activity();
   // A timer that fires too early is cheaper than one that is set in every turn.
@@ -408,12 +410,12 @@ void ClientLoop::housekeeping() {
   const replica::NodeState& state = node().state;
   writes_.timing().note_syncs(state.wal_syncs.load(), Monotonic(state.sync_times.sum_ns()),
                               state.leader.load() && context_.loops.size() == 1);
-  users_.look_after();
-  cluster_->look_after();
-  read_points_.look_after();
-  wind_down_.look_after();
-  blocked_writes_.look_after();
-  dispatch_->transactions().tick();
+  users_.tick();
+  cluster_->tick();
+  read_points_.tick();
+  connection_drain_.tick();
+  blocked_writes_.tick();
+  processor_->transactions().tick();
   queued_events_max_.store(config().watch.event_queue_size, std::memory_order_relaxed);
   changes_.mark_progress();
   notice_foreign_ids();
@@ -423,10 +425,10 @@ void ClientLoop::housekeeping() {
         [this](const command::DataView& view) { changes_.notice_swaps(view.databases()); }));
   }
   events().connections().trim();
-  sessions().for_next_part(kHousekeepingRound, [this](Session& session) { look_after(session); });
+  sessions().for_next_part(kHousekeepingRound, [this](Session& session) { tick(session); });
 }
 
-void ClientLoop::look_after(Session& session) {
+void ClientLoop::tick(Session& session) {
   output_limits_.check(session);
   changes_.cut_stalled_watcher(session);
   // As in Redis: whoever sends or receives anything is not idle, nor is a subscriber or a client

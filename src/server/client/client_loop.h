@@ -19,23 +19,23 @@
 #include "net/fd.h"
 #include "net/timer.h"
 #include "replica/stage_messages.h"
+#include "server/client/connection_drain.h"
 #include "server/client/delivery/change_delivery.h"
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/long_reads.h"
+#include "server/client/dispatch/long_reads.h"
+#include "server/client/introspection/monitors.h"
 #include "server/client/loop_services.h"
 #include "server/client/memory_share.h"
 #include "server/client/messages/left_messages.h"
-#include "server/client/migrations.h"
-#include "server/client/monitors.h"
-#include "server/client/read_rules.h"
+#include "server/client/migration/migrations.h"
 #include "server/client/scheduler/read_points.h"
-#include "server/client/users.h"
+#include "server/client/users/users.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client/waiting/stream_reads.h"
-#include "server/client/wind_down.h"
 #include "server/command_limits.h"
 #include "server/node_services.h"
+#include "server/reads/read_rules.h"
 #include "server/session/input_pacing.h"
 #include "server/session/loop_context.h"
 #include "server/session/output_limits.h"
@@ -43,7 +43,7 @@
 namespace kvorum::server {
 
 class ClusterShare;
-class Dispatch;
+class RequestProcessor;
 
 class ClientLoop final : public Stage,
                          public LoopServices,
@@ -147,7 +147,7 @@ class ClientLoop final : public Stage,
   void finish_turn();
   void report_activity();
   void housekeeping();
-  void look_after(Session& session);
+  void tick(Session& session);
   void notice_foreign_ids();
   void measure_rate();
 
@@ -171,9 +171,9 @@ class ClientLoop final : public Stage,
   StreamReads streams_;
   BlockedWrites blocked_writes_;
   Migrations migrations_;
-  WindDown wind_down_;
+  ConnectionDrain connection_drain_;
   LeftMessages left_messages_;
-  std::unique_ptr<Dispatch> dispatch_;
+  std::unique_ptr<RequestProcessor> processor_;
   net::Timer housekeeping_;
   net::Timer deadline_timer_;
   Monotonic timer_set_for_ = kNoDeadline;

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/logger.h"
-#include "server/client/channel/bundle.h"
-#include "server/client/channel/channel.h"
-#include "server/client/cluster/surveys.h"
+#include "server/channel/bundle.h"
+#include "server/channel/channel.h"
+#include "server/client/cluster/scatter_gather.h"
 #include "server/client/messages/message_exchange.h"
 
 namespace kvorum::server {
@@ -19,8 +19,8 @@ namespace {
 constexpr size_t kNotesQueuedMax = 10'000;
 
 // A planned stop waits at most so long for writes, and then for their replies to be read.
-constexpr std::chrono::milliseconds kWindDownMax{7000};
-constexpr std::chrono::milliseconds kWindDownSending{2000};
+constexpr std::chrono::milliseconds kDrainMax{7000};
+constexpr std::chrono::milliseconds kDrainSending{2000};
 
 }  // namespace
 
@@ -47,16 +47,18 @@ void LoopGroup::start() {
   for (auto& loop : loops_) loop->start();
 }
 
-bool LoopGroup::wind_down(Monotonic now, std::chrono::milliseconds timeout) {
-  if (!wind_down_until_) {
+bool LoopGroup::drain_connections(Monotonic now, std::chrono::milliseconds timeout) {
+  if (!drain_until_) {
     // By then every write has a reply, if only an error.
-    wind_down_until_ = now + std::min(timeout, kWindDownMax) + kWindDownSending;
-    post_all([](LoopServices& loop) { loop.part<WindDown>().begin(); });
+    drain_until_ = now + std::min(timeout, kDrainMax) + kDrainSending;
+    post_all([](LoopServices& loop) { loop.part<ConnectionDrain>().begin(); });
   }
-  if (std::ranges::all_of(loops_, [](const auto& loop) { return loop->part<WindDown>().done(); })) {
-    return messages_are_out() || now >= *wind_down_until_;
+  if (std::ranges::all_of(loops_, [](const std::unique_ptr<ClientLoop>& loop) {
+        return loop->part<ConnectionDrain>().done();
+      })) {
+    return messages_are_out() || now >= *drain_until_;
   }
-  if (now < *wind_down_until_) return false;
+  if (now < *drain_until_) return false;
   log_warning("stopping although some clients have not received their replies");
   return true;
 }
@@ -143,7 +145,7 @@ void LoopGroup::heard(raft::NodeId from, Note note) {
     });
   }
   if (note.kind != NoteKind::kWaiters && note.kind != NoteKind::kRedirects) {
-    return pass_survey_note(*this, running_.load(), from, note);
+    return pass_query_note(*this, running_.load(), from, note);
   }
   const auto body = std::make_shared<const std::string>(std::move(note.body));
   for (uint32_t loop = 0; loop < size(); ++loop) {
@@ -169,7 +171,7 @@ void LoopGroup::slow(replica::SlowNote note) {
   }
   loops_[0]->post_task([this, note = std::move(note)](LoopServices& loop) {
     notes_queued_.fetch_sub(1);
-    loop.node().diagnostics.add(note, loop.config());
+    loop.node().diagnostics.add(note, loop.part<LoopContext>().config());
   });
 }
 

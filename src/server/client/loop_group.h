@@ -12,7 +12,7 @@
 #include "net/fd.h"
 #include "peer/messages.h"
 #include "replica/stage_messages.h"
-#include "server/client/channel/note.h"
+#include "server/channel/note.h"
 #include "server/client/client_loop.h"
 #include "server/client/loops.h"
 
@@ -28,9 +28,9 @@ class LoopGroup final : public Loops {
   ClientLoop& add(NodeServices& node, net::LoopDriver* driver = nullptr);
   void start();
   // A planned stop: call this regularly, on one thread, until it returns true, and then stop().
-  // True once the commands that had begun are answered (WindDown) and the other members have their
-  // messages, or that has taken too long.
-  bool wind_down(Monotonic now, std::chrono::milliseconds timeout);
+  // True once the commands that had begun are answered (ConnectionDrain) and the other members have
+  // their messages, or that has taken too long.
+  bool drain_connections(Monotonic now, std::chrono::milliseconds timeout);
   void stop();
 
   ClientLoop& loop(size_t number) { return *loops_[number]; }
@@ -73,7 +73,7 @@ class LoopGroup final : public Loops {
   std::unique_ptr<LoopChannel> channel_;
   std::unique_ptr<MessageExchange> messages_;
   std::vector<std::unique_ptr<ClientLoop>> loops_;
-  std::optional<Monotonic> wind_down_until_;
+  std::optional<Monotonic> drain_until_;
   bool flushes_messages_ = false;
   std::atomic<bool> messages_flushed_{false};
   std::atomic<bool> running_{false};

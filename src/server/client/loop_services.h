@@ -23,7 +23,7 @@ class StreamReads;
 class Subscribers;
 class Transactions;
 class Users;
-class WindDown;
+class ConnectionDrain;
 
 class LoopServices {
  public:
@@ -57,7 +57,7 @@ class LoopServices {
  private:
   std::tuple<LoopContext*, SessionTable*, ClientTracking*, ClusterShare*, LocalReader*,
              MemoryShare*, Migrations*, Monitors*, OutputLimits*, Scheduler*, StreamReads*,
-             Subscribers*, Transactions*, Users*, WindDown*>
+             Subscribers*, Transactions*, Users*, ConnectionDrain*>
       parts_;
 };
 

@@ -11,12 +11,12 @@
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/dispatch/dispatcher.h"
-#include "server/client/settings/configured_users.h"
 #include "server/client/text.h"
-#include "server/client/users.h"
+#include "server/client/users/users.h"
 #include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"
+#include "server/settings/configured_users.h"
 
 namespace kvorum::server {
 

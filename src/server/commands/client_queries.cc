@@ -13,12 +13,12 @@
 #include "net/connection.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
-#include "server/client/client_filter.h"
-#include "server/client/client_lines.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/connection_drain.h"
+#include "server/client/introspection/client_filter.h"
+#include "server/client/introspection/client_lines.h"
 #include "server/client/text.h"
-#include "server/client/users.h"
-#include "server/client/wind_down.h"
+#include "server/client/users/users.h"
 #include "server/commands/client_commands.h"
 #include "server/node_services.h"
 #include "server/topology/topology.h"
@@ -39,7 +39,7 @@ AskingClient asker(ClientContext& client, std::string_view name, Args args) {
 
 // This node's lines come first, unless `ids` gives an order. It may repeat a line any number of
 // times, so the text ends once it exceeds `bytes_max`.
-std::string joined_lines(std::vector<Lines> loops, const SurveyWords& others,
+std::string joined_lines(std::vector<Lines> loops, const QueryWords& others,
                          const std::optional<std::vector<int64_t>>& ids, size_t bytes_max) {
   Lines here;
   for (Lines& lines : loops) here.merge(lines);
@@ -75,20 +75,21 @@ void reply_lines(ClientContext& client, const ClientFilter& filter,
     });
     return lines;
   };
-  SurveyWords question{survey::kClients, filter.encode()};
+  QueryWords question{query::kClients, filter.encode()};
   if (ids) {
-    question = {survey::kClientsById};
+    question = {query::kClientsById};
     for (int64_t id : std::set(ids->begin(), ids->end())) question.push_back(std::to_string(id));
   }
   auto look_here = [&loop = client.loop(), responder = client.reply_later(), look,
-                    ids = std::move(ids)](SurveyWords others) {
+                    ids = std::move(ids)](QueryWords others) {
     auto finish = [responder, ids, others = std::move(others)](std::vector<Lines> answers) {
       const std::string text = joined_lines(std::move(answers), others, ids, responder.bytes_max());
       responder.reply([&](resp::ReplyWriter& reply) { reply.verbatim("txt", text); });
     };
     loop.all().collect<LoopServices, Lines>(loop.number(), look, finish);
   };
-  client.loop().part<ClusterShare>().surveys().ask_others(client.session(), question, look_here);
+  client.loop().part<ClusterShare>().scatter_gather().ask_others(client.session(), question,
+                                                                 look_here);
 }
 
 bool share_one_host(const Topology& topology) {
@@ -143,7 +144,7 @@ void client_kill(ClientContext& client, Args args) {
     loop.part<SessionTable>().for_each([&](Session& session) {
       if (session.id == self || session.connection->closed()) return;
       if (!filter.matches(session, loop.part<LoopContext>().now())) return;
-      loop.part<WindDown>().expel(session);
+      loop.part<ConnectionDrain>().expel(session);
       ++killed;
     });
     return killed;
@@ -163,17 +164,17 @@ void client_kill(ClientContext& client, Args args) {
   auto finish = [&loop = client.loop(), answer, kills_itself, everywhere, named,
                  filter = *parsed](std::vector<int64_t> counts) {
     int64_t killed = std::accumulate(counts.begin(), counts.end(), int64_t{kills_itself ? 1 : 0});
-    const auto add_others = [answer, killed](const SurveyWords& ids) {
+    const auto add_others = [answer, killed](const QueryWords& ids) {
       answer(killed + std::ssize(ids));
     };
     // A member that is asked late spares the clients that have connected since.
     const auto question = [filter](std::chrono::seconds delay) {
-      return SurveyWords{survey::kKill, filter.older_than(delay).encode()};
+      return QueryWords{query::kKill, filter.older_than(delay).encode()};
     };
     if (everywhere)
-      return loop.part<ClusterShare>().surveys().ask_until_answered(question, add_others);
+      return loop.part<ClusterShare>().scatter_gather().ask_until_answered(question, add_others);
     if (static_cast<size_t>(killed) >= named) return answer(killed);
-    loop.part<ClusterShare>().surveys().ask_others(question({}), add_others);
+    loop.part<ClusterShare>().scatter_gather().ask_others(question({}), add_others);
   };
   client.loop().all().collect<LoopServices, int64_t>(client.loop().number(), kill, finish);
   if (kills_itself) client.close_after_reply();

@@ -8,16 +8,16 @@
 #include <vector>
 
 #include "config/options.h"
-#include "server/client/auditing.h"
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/settings/configured_users.h"
-#include "server/client/settings/option_settings.h"
 #include "server/client/text.h"
-#include "server/client/users.h"
+#include "server/client/users/users.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"
 #include "server/session/authentication.h"
+#include "server/settings/configured_users.h"
+#include "server/settings/option_settings.h"
+#include "server/writes/auditing.h"
 
 namespace kvorum::server {
 

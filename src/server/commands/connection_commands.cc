@@ -6,11 +6,11 @@
 #include "command/parse.h"
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
+#include "server/client/connection_drain.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/hello.h"
 #include "server/client/text.h"
-#include "server/client/users.h"
-#include "server/client/wind_down.h"
+#include "server/client/users/hello.h"
+#include "server/client/users/users.h"
 #include "server/command_limits.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"
@@ -99,7 +99,7 @@ void readwrite(ClientContext& client, Args) {
 void greet(ClientContext& client, Args args) {
   LoopServices& loop = client.loop();
   hello(client, args, loop.part<Users>(),
-        [&] { return loop.part<WindDown>().show_role(client.session()); });
+        [&] { return loop.part<ConnectionDrain>().show_role(client.session()); });
 }
 
 constexpr LocalFamily kFast{"connection", "@fast @connection", command::kFlagFast};

@@ -7,7 +7,7 @@
 
 #include "replica/raft_stage.h"
 #include "server/client/client_context.h"
-#include "server/client/users.h"
+#include "server/client/users/users.h"
 #include "server/node_services.h"
 #include "server/session/authentication.h"
 

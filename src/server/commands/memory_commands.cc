@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "server/client/client_context.h"
-#include "server/client/local_reader.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"
 #include "server/process_memory.h"
+#include "server/reads/local_reader.h"
 #include "state/database.h"
 #include "state/key_store.h"
 

@@ -6,7 +6,7 @@
 
 #include "command/parse.h"
 #include "server/client/client_context.h"
-#include "server/client/migrations.h"
+#include "server/client/migration/migrations.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"

@@ -1,7 +1,7 @@
 // MONITOR.
 
 #include "server/client/client_context.h"
-#include "server/client/monitors.h"
+#include "server/client/introspection/monitors.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"
 

@@ -12,10 +12,10 @@
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/local_reader.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/selections.h"
 #include "server/node_services.h"
+#include "server/reads/local_reader.h"
 #include "server/watch/history_scan.h"
 #include "server/watch/state_transfer.h"
 #include "server/watch/watch_channel.h"
@@ -225,28 +225,28 @@ void pubsub_channels(ClientContext& client, Args args) {
   // The name of a watch contains that of a key.
   const bool with_watches = client.session().account->readable.all();
   const std::string pattern(args.size() > 2 ? args[2] : "");
-  auto finish = [responder = client.reply_later(), with_watches](SurveyWords names) {
+  auto finish = [responder = client.reply_later(), with_watches](QueryWords names) {
     if (!with_watches) std::erase_if(names, is_watch_channel);
     responder.reply([all = Names(names.begin(), names.end())](resp::ReplyWriter& reply) {
       reply.array(all.size());
       for (const std::string& name : all) reply.bulk(name);
     });
   };
-  client.loop().part<ClusterShare>().surveys().ask_all(
-      client.session(), {survey::kChannels, kShard ? "1" : "0", pattern}, finish);
+  client.loop().part<ClusterShare>().scatter_gather().ask_all(
+      client.session(), {query::kChannels, kShard ? "1" : "0", pattern}, finish);
 }
 
 template <bool kShard>
 void pubsub_numsub(ClientContext& client, Args args) {
-  // Shared, because the survey copies its callback.
+  // Shared, because the query copies its callback.
   const auto channels =
       std::make_shared<const std::vector<std::string>>(args.begin() + 2, args.end());
   const std::set<std::string_view> distinct(args.begin() + 2, args.end());
-  SurveyWords question{survey::kSubscribers, kShard ? "1" : "0"};
+  QueryWords question{query::kSubscribers, kShard ? "1" : "0"};
   for (const std::string_view channel : distinct) question.emplace_back(channel);
-  client.loop().part<ClusterShare>().surveys().ask_all(
+  client.loop().part<ClusterShare>().scatter_gather().ask_all(
       client.session(), question,
-      [responder = client.reply_later(), channels](const SurveyWords& answers) {
+      [responder = client.reply_later(), channels](const QueryWords& answers) {
         std::map<std::string_view, int64_t> counts;
         for (size_t i = 0; i + 1 < answers.size(); i += 2) {
           counts[answers[i]] += parse_number<uint32_t>(answers[i + 1]).value_or(0);
@@ -262,9 +262,9 @@ void pubsub_numsub(ClientContext& client, Args args) {
 }
 
 void pubsub_numpat(ClientContext& client, Args) {
-  client.loop().part<ClusterShare>().surveys().ask_all(
-      client.session(), {survey::kPatterns},
-      [responder = client.reply_later()](const SurveyWords& names) {
+  client.loop().part<ClusterShare>().scatter_gather().ask_all(
+      client.session(), {query::kPatterns},
+      [responder = client.reply_later()](const QueryWords& names) {
         responder.reply(
             [count = Names(names.begin(), names.end()).size()](resp::ReplyWriter& reply) {
               reply.integer(static_cast<int64_t>(count));

@@ -14,13 +14,13 @@
 #include "replica/raft_stage.h"
 #include "replica/snapshotter.h"
 #include "resp/decimal.h"
-#include "server/client/auditing.h"
 #include "server/client/client_context.h"
 #include "server/commands/archive_commands.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/leader_requests.h"
 #include "server/node_services.h"
 #include "server/peer_services.h"
+#include "server/writes/auditing.h"
 
 namespace kvorum::server {
 

@@ -12,12 +12,12 @@
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/local_reader.h"
+#include "server/client/connection_drain.h"
 #include "server/client/text.h"
-#include "server/client/wind_down.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/info.h"
 #include "server/node_services.h"
+#include "server/reads/local_reader.h"
 #include "server/topology/replication.h"
 #include "state/database.h"
 #include "state/key_store.h"
@@ -34,7 +34,7 @@ void info(ClientContext& client, Args args) {
   for (std::string_view arg : args.subspan(1)) request.sections.push_back(lower_case(arg));
   NodeServices& node = client.node();
   if (shows_role(request))
-    request.topology = client.loop().part<WindDown>().show_role(client.session());
+    request.topology = client.loop().part<ConnectionDrain>().show_role(client.session());
   // Counts from a view that was lost are still good enough to show.
   static_cast<void>(
       client.loop().part<LocalReader>().look([&request](const command::DataView& view) {
@@ -67,7 +67,7 @@ void time(ClientContext& client, Args) {
 }
 
 void role(ClientContext& client, Args) {
-  const auto topology = client.loop().part<WindDown>().show_role(client.session());
+  const auto topology = client.loop().part<ConnectionDrain>().show_role(client.session());
   write_role(*topology, client.node().state.applied_index.load(), client.reply());
 }
 

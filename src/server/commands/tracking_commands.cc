@@ -177,9 +177,9 @@ void finish_search(LoopServices& loop, const ReceiverSearch& search, std::option
 
 void search_other_nodes(LoopServices& loop, const ReceiverSearch& search) {
   const uint64_t relay = loop.part<ClientTracking>().redirects().new_relay_id();
-  const SurveyWords question{survey::kRedirect, std::to_string(search.id), std::to_string(relay)};
-  loop.part<ClusterShare>().surveys().ask_others(
-      question, [&loop, search, relay](const SurveyWords& found) {
+  const QueryWords question{query::kRedirect, std::to_string(search.id), std::to_string(relay)};
+  loop.part<ClusterShare>().scatter_gather().ask_others(
+      question, [&loop, search, relay](const QueryWords& found) {
         const auto slot = found.size() == 2 ? parse_number<uint32_t>(found[1]) : std::nullopt;
         finish_search(loop, search, slot);
         if (!slot) return;

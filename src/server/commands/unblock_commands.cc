@@ -5,7 +5,7 @@
 #include "command/parse.h"
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
-#include "server/client/cluster/surveys.h"
+#include "server/client/cluster/scatter_gather.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/node_services.h"
@@ -32,10 +32,10 @@ void client_unblock(ClientContext& client, Args args) {
   if (!number) return;
   if (unblock(client.loop().part<ClusterShare>().parts(), static_cast<uint64_t>(*number), how))
     return client.reply().integer(1);
-  const SurveyWords question{survey::kUnblock, std::to_string(*number),
-                             how == Cancel::kError ? "1" : "0"};
-  client.loop().part<ClusterShare>().surveys().ask_all(
-      client.session(), question, [responder = client.reply_later()](const SurveyWords& unblocked) {
+  const QueryWords question{query::kUnblock, std::to_string(*number),
+                            how == Cancel::kError ? "1" : "0"};
+  client.loop().part<ClusterShare>().scatter_gather().ask_all(
+      client.session(), question, [responder = client.reply_later()](const QueryWords& unblocked) {
         responder.reply(
             [&](resp::ReplyWriter& reply) { reply.integer(unblocked.empty() ? 0 : 1); });
       });

@@ -8,9 +8,9 @@
 #include "command/acl/permissions.h"
 #include "net/connection.h"
 #include "server/client/client_context.h"
-#include "server/client/local_reader.h"
 #include "server/node_services.h"
 #include "server/rdb/rdb_exporter.h"
+#include "server/reads/local_reader.h"
 
 namespace kvorum::server {
 namespace {
@@ -26,7 +26,7 @@ class RdbDownload {
       : node_(loop.node()),
         session_(session),
         job_(std::move(job)),
-        keepalive_(loop.events(), [this] { keep_alive(); }) {
+        keepalive_(loop.part<LoopContext>().events, [this] { keep_alive(); }) {
     keepalive_.every(std::chrono::seconds(1));
   }
   ~RdbDownload() { job_->cancelled.store(true); }

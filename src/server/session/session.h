@@ -121,7 +121,7 @@ struct Usage {
   Monotonic waited_until{0};
 };
 
-// How a planned stop, a promotion or an expulsion ends the session. WindDown owns it.
+// How a planned stop, a promotion or an expulsion ends the session. ConnectionDrain owns it.
 struct Departure {
   bool stops_node = false;  // it has sent SHUTDOWN
   // It was told that this node is a replica, and has to reconnect after a promotion.
@@ -154,7 +154,7 @@ struct Session {
   bool no_evict = false;
   ClientInfo info;
 
-  // Dispatch.
+  // RequestProcessor.
   resp::RequestParser parser;
   InputPositions input;
   RequestQueue requests;

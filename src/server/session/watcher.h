@@ -23,14 +23,14 @@ struct Watcher {
   };
   using Watches = std::set<Subscription*, ByName>;
 
-  bool behind = false;  // reads the history, and gets no live events
-  bool queued = false;  // waits for its turn to continue reading
-  bool early = false;   // its watches begin after the newest change
-  bool builds = false;  // waits for its turn to get a slice of a state
-  bool slow = false;    // is behind because its connection had no room
-  EventId position;     // it has got all that it wants up to here
-  EventId last_event;   // the newest event that it has got
-  size_t states = 0;    // its number of watches `@state`
+  bool behind = false;     // reads the history, and gets no live events
+  bool queued = false;     // waits for its turn to continue reading
+  bool in_future = false;  // its watches begin after the newest change
+  bool builds = false;     // waits for its turn to get a slice of a state
+  bool slow = false;       // is behind because its connection had no room
+  EventId position;        // it has got all that it wants up to here
+  EventId last_event;      // the newest event that it has got
+  size_t states = 0;       // its number of watches `@state`
   // What the connection had not sent after the last slice of a state. Changes have room besides it.
   size_t state_unsent = 0;
   // Where the last part of a state ends among the connection's sent bytes. A state is sent at the

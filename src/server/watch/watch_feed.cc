@@ -89,7 +89,7 @@ void WatchFeed::unwatch(Subscription& subscription) {
   sessions_.erase(&session);
   if (session.watcher.behind) --watchers_behind_;
   if (session.watcher.queued) std::erase(ready_, &session);
-  if (session.watcher.early) std::erase(early_, &session);
+  if (session.watcher.in_future) std::erase(future_, &session);
   if (session.watcher.builds) std::erase(building_, &session);
   session.watcher = {};
 }
@@ -102,23 +102,23 @@ void WatchFeed::fall_behind(Session& session, EventId position) {
 
 void WatchFeed::queue(Session& session) {
   lagging_.remove(session);
-  if (session.watcher.early) {
-    session.watcher.early = false;
-    std::erase(early_, &session);
+  if (session.watcher.in_future) {
+    session.watcher.in_future = false;
+    std::erase(future_, &session);
   }
   if (std::exchange(session.watcher.queued, true)) return;
   ready_.push_back(&session);
 }
 
-void WatchFeed::queue_early() {
-  for (Session* session : std::exchange(early_, {})) {
-    session->watcher.early = false;
+void WatchFeed::queue_future() {
+  for (Session* session : std::exchange(future_, {})) {
+    session->watcher.in_future = false;
     queue(*session);
   }
 }
 
 void WatchFeed::on_room(Session& session) {
-  if (session.watcher.behind && !session.watcher.early) queue(session);
+  if (session.watcher.behind && !session.watcher.in_future) queue(session);
   if (!session.watcher.incomplete.empty()) queue_building(session);
 }
 
@@ -137,7 +137,7 @@ void WatchFeed::live(const replica::LiveEvents& live) {
     revision_ = live.through;
     position_ = std::max(position_, live.last);
     finish_burst();
-    queue_early();
+    queue_future();
   }
   if (!behind_) release_notices({revision_ + 1, 0});
 }
@@ -266,7 +266,7 @@ void WatchFeed::lose_foreign(const storage::AppliedState& state, Monotonic compl
       }
     }
   };
-  std::ranges::for_each(early_, collect);
+  std::ranges::for_each(future_, collect);
   std::ranges::for_each(ready_, collect);
   for (Subscription* subscription : foreign) {
     sink_.mark(*subscription, WatchMark::kLost, subscription->after);

@@ -142,7 +142,7 @@ class WatchFeed {
   void mark_unmarked(Session& session, EventId position);
   void fall_behind(Session& session, EventId position);
   void queue(Session& session);
-  void queue_early();
+  void queue_future();
 
   // In watch_feed_history.cc.
   Stop read(Past& past, EventId& position,
@@ -191,7 +191,7 @@ class WatchFeed {
   // Sessions with an incomplete state, in the order of their turns. Not those without room.
   std::deque<Session*> building_;
   // Sessions that are behind because their watches begin after the newest change.
-  std::vector<Session*> early_;
+  std::vector<Session*> future_;
   size_t watchers_behind_ = 0;
   uint64_t catch_ups_ = 0;
   // Marked watches that got an event since the last mark.

@@ -74,7 +74,7 @@ void WatchFeed::feed_from_history(Past& past) {
     position_ = std::max(position_, past.end);
     revision_ = past.revision;
     behind_ = false;
-    queue_early();
+    queue_future();
     release_notices({revision_ + 1, 0});
   }
   if (whole) finish_burst();
@@ -228,8 +228,8 @@ void WatchFeed::go_live(Session& session, EventId end) {
     watcher.ahead.erase(watcher.ahead.begin());
   }
   if (!watcher.ahead.empty()) {
-    watcher.early = true;
-    early_.push_back(&session);
+    watcher.in_future = true;
+    future_.push_back(&session);
     return;
   }
   watcher.behind = false;

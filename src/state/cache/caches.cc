@@ -105,7 +105,7 @@ std::vector<CachePool> Caches::pools() const {
   return all;
 }
 
-bool Caches::needs_upkeep() const {
+bool Caches::needs_maintenance() const {
   return !indexes.empty() && std::ranges::any_of(pools(), [](const CachePool& pool) {
     return pool.needs_eviction() || pool.is_counting;
   });

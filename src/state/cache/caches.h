@@ -62,7 +62,7 @@ struct Caches {
   std::vector<CachePool> pools() const;
   bool is_in(const CachePool& pool, const CacheIndex& index) const;
   // Whether the leader has keys to evict or to count.
-  bool needs_upkeep() const;
+  bool needs_maintenance() const;
   // At most so many of `all` keys are in databases with a policy.
   uint64_t keys_with_policy(uint64_t all) const;
 

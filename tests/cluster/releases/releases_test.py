@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""What each release has stored opens whole, and its log replays with the same results: at the floor, at
-the highest feature level, and on a member that gets it in a snapshot. make_folders.py describes the
-archives."""
+"""What each release has stored opens whole, and its log replays with the same results: at the
+floor, at the highest feature level, and on a member that gets it in a snapshot. make_folders.py
+describes the archives."""
 
 import subprocess
 import sys

@@ -39,14 +39,14 @@ CacheClients::CacheClients(Simulation& simulation)
 void CacheClients::start() {
   for (CacheConnection& user : users_) schedule_use(user);
   schedule_operator();
-  look_after();
+  tick();
 }
 
 void CacheClients::schedule_use(CacheConnection& connection) {
   world_.after(world_.random(kCacheThinkingMax), [this, &connection] {
     if (finished_) return;
     schedule_use(connection);
-    if (!connection.look_after(false) || !connection.is_idle()) return;
+    if (!connection.tick(false) || !connection.is_idle()) return;
     if (operator_is_busy_ && world_.one_in(400)) return connection.send({"FLUSHDB"});
     for (uint64_t left = 1 + world_.random(3); left > 0; --left) {
       world_.chance(50) ? keys_.write(connection) : keys_.read(connection);
@@ -54,19 +54,19 @@ void CacheClients::schedule_use(CacheConnection& connection) {
   });
 }
 
-void CacheClients::look_after() {
-  for (CacheWatcher& watcher : watchers_) watcher.look_after(finished_);
+void CacheClients::tick() {
+  for (CacheWatcher& watcher : watchers_) watcher.tick(finished_);
   if (Node* node = simulation_.any_running_node(); node != nullptr && !finished_) {
     check_cache(world_, *node);
   }
-  world_.after(kCacheInspectionPeriod, [this] { look_after(); });
+  world_.after(kCacheInspectionPeriod, [this] { tick(); });
 }
 
 void CacheClients::schedule_operator() {
   world_.after(world_.random(kOperatorThinkingMax), [this] {
     if (finished_) return;
     schedule_operator();
-    if (!operator_.look_after(false) || !operator_.is_idle()) return;
+    if (!operator_.tick(false) || !operator_.is_idle()) return;
     if (!is_on_ && world_.one_in(4)) return configure(true);
     if (!operator_is_busy_ || !world_.one_in(12)) return;
     world_.one_in(3) ? swap_in() : configure(!world_.one_in(3));

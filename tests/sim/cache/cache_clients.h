@@ -33,7 +33,7 @@ class CacheClients {
 
   void schedule_use(CacheConnection& connection);
   void schedule_operator();
-  void look_after();
+  void tick();
   void configure(bool evicts);
   void swap_in();
 

@@ -14,8 +14,8 @@ CacheWatcher::CacheWatcher(Simulation& simulation, size_t number, const CacheCha
   connection_.on_message([this](const resp::Value& message) { take(message); });
 }
 
-void CacheWatcher::look_after(bool stays) {
-  if (!connection_.look_after(stays)) {
+void CacheWatcher::tick(bool stays) {
+  if (!connection_.tick(stays)) {
     is_subscribed_ = false;
     return;
   }

@@ -22,7 +22,7 @@ class CacheWatcher {
   CacheWatcher(Simulation& simulation, size_t number, const CacheChanges& changes);
 
   // Call this regularly.
-  void look_after(bool stays);
+  void tick(bool stays);
   // Call this when the cache has stopped changing.
   void check_final_state() const;
   uint64_t changes_told() const { return changes_told_; }

@@ -29,7 +29,7 @@ bool CacheConnection::must_be_served() const {
   return is_connected() && simulation_.resp_clients().must_serve(*node_);
 }
 
-bool CacheConnection::look_after(bool stays) {
+bool CacheConnection::tick(bool stays) {
   const bool leaves = !stays && world_.now() >= leaves_at_ && (is_idle() || simulation_.faulty());
   if (is_connected() && !leaves && (is_selected_ || !is_idle())) return is_selected_;
   close();

@@ -29,7 +29,7 @@ class CacheConnection {
 
   // Call this regularly. Unless `stays`, it sometimes moves to another node. Returns whether the
   // connection is ready for requests.
-  bool look_after(bool stays);
+  bool tick(bool stays);
   // If the connection ends first, `answered` gets the error UNCERTAIN.
   void send(
       const Words& words, Receiver answered = [](const resp::Value&) {});

@@ -7,7 +7,7 @@
 #include <map>
 
 #include "raft/types.h"
-#include "server/client/local_reader.h"
+#include "server/reads/local_reader.h"
 #include "server/session/session.h"
 #include "tests/sim/clients/writes.h"
 #include "tests/sim/world.h"

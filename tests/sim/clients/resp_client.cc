@@ -255,7 +255,7 @@ void RespClient::check_not_forgotten(Open& open) {
   }
 }
 
-void RespClient::look_after() {
+void RespClient::tick() {
   if (!connected()) return give_up();
   if (open_.empty()) {
     const Time idle = now().awake - std::max(last_reply_.awake, ended_.value_or(now()).awake);
@@ -267,7 +267,7 @@ void RespClient::look_after() {
 }
 
 void RespClient::stop() {
-  look_after();
+  tick();
   const bool blocked = !open_.empty() && open_.front().request.blocking &&
                        !open_.front().servable_since && open_.front().must_succeed &&
                        now().awake - last_reply_.awake > kCalmLatenessMax;

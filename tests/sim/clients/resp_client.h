@@ -59,7 +59,7 @@ class RespClient {
   void expect_unblock() { may_be_unblocked_ = true; }
 
   // Call this regularly. Notices a crash of the node, and replies that are overdue.
-  void look_after();
+  void tick();
   // At the end of the run. A pop that is still blocked has taken nothing.
   void stop();
   void check_final_state(const Workload::Ask& ask) const;

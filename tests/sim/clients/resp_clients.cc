@@ -53,16 +53,16 @@ RespClients::RespClients(Simulation& simulation)
 
 void RespClients::start() {
   for (size_t place = 0; place < kVisits; ++place) schedule(place);
-  look_after();
+  tick();
 }
 
 bool RespClients::must_serve(const Node& node) const {
   return calm_ && simulation_.is_healthy_member(node);
 }
 
-void RespClients::look_after() {
-  for (const auto& client : clients_) client->look_after();
-  world_.after(kClientLookPeriod, [this] { look_after(); });
+void RespClients::tick() {
+  for (const auto& client : clients_) client->tick();
+  world_.after(kClientLookPeriod, [this] { tick(); });
 }
 
 void RespClients::schedule(size_t place) {

@@ -49,7 +49,7 @@ class RespClients {
     Time felt_until = 0;  // Node::time_awake()
   };
 
-  void look_after();
+  void tick();
   void schedule(size_t place);
   void act(Visit& visit);
   RespClient* connect();

@@ -43,7 +43,7 @@ class Scripts {
 
     bool is_light() const { return loops == 0 && bytes == 0; }
     bool exceeds_limits() const {
-      // A turn of the loop is one instruction. See Tariff::meter_steps.
+      // A turn of the loop is one instruction. See CostModel::meter_steps.
       return loops / 2 > limits.script_steps_max || bytes > limits.script_bytes_max;
     }
   };

@@ -235,7 +235,7 @@ void Writes::failed(const Node& node, const Write& write, std::string_view error
   refused(write);
 }
 
-void Writes::too_early(const Write& write) {
+void Writes::level_refusal(const Write& write) {
   ++errors_;
   refused(write);
 }

@@ -67,7 +67,7 @@ class Writes {
   std::vector<Words> commands_of(const Write& write);
   void answered(const Node& node, const Write& write, std::string_view reply);
   // The cluster's feature level does not allow it yet.
-  void too_early(const Write& write);
+  void level_refusal(const Write& write);
   // From now on, every write at a member must succeed.
   void expect_success() { calm_ = true; }
 

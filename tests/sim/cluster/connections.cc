@@ -63,16 +63,16 @@ Monotonic Connections::request_timeout() const {
 }
 
 void Connections::start() {
-  look_after();
+  tick();
 }
 
-void Connections::look_after() {
+void Connections::tick() {
   post([this] {
     scheduler_.expire();
-    read_points_.look_after();
+    read_points_.tick();
   });
   const auto period = static_cast<Time>(std::chrono::microseconds(kLookAfterPeriod).count());
-  node_.when_awake(period, [this] { look_after(); });
+  node_.when_awake(period, [this] { tick(); });
 }
 
 void Connections::ask() {
@@ -237,7 +237,7 @@ bool Connections::run_write(Connection& connection, Request& request) {
   const std::vector<Words> commands = simulation_.writes().commands_of(*request.write);
   if (is_too_early(commands)) {
     if (!connection.writes.empty()) return false;
-    simulation_.writes().too_early(*request.write);
+    simulation_.writes().level_refusal(*request.write);
     return true;
   }
   begin(request);
@@ -263,7 +263,7 @@ bool Connections::is_too_early(const std::vector<Words>& commands) const {
   if (!node_.state().feature_level.load().is_served()) return true;
   return std::ranges::any_of(commands, [this](const Words& command) {
     const std::vector<std::string_view> args(command.begin(), command.end());
-    return !replica::too_early(*simulation_.table().find(args), args, node_.state()).empty();
+    return !replica::level_refusal(*simulation_.table().find(args), args, node_.state()).empty();
   });
 }
 

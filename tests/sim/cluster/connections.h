@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "server/client/local_reader.h"
-#include "server/client/read_rules.h"
 #include "server/client/scheduler/read_points.h"
-#include "server/client/write_batcher.h"
+#include "server/reads/local_reader.h"
+#include "server/reads/read_rules.h"
 #include "server/session/session.h"
+#include "server/writes/write_batcher.h"
 #include "tests/sim/clients/reads.h"
 #include "tests/sim/clients/writes.h"
 #include "tests/sim/world.h"
@@ -88,7 +88,7 @@ class Connections final : public server::ReadPoints::Host {
   void post(std::function<void()> message);
   void schedule_turn();
   void turn();
-  void look_after();
+  void tick();
   void run_commands(Connection& connection);
   bool run(Connection& connection, Request& request);
   bool run_write(Connection& connection, Request& request);

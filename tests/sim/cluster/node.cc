@@ -217,7 +217,7 @@ void Node::open_stages() {
       recovery.hard_state, stages->disk, clock_, state, *this, wakers_[kLog]);
   stages->applier = std::make_unique<replica::Applier>(stages->store, simulation_.table(), clock_,
                                                        state, *this, wakers_[kApply], kPartWeight);
-  if (stages->store.has_working_set()) stages->applier->allow_early_execution();
+  if (stages->store.has_working_set()) stages->applier->allow_speculation();
   stages->snapshotter = std::make_unique<replica::Snapshotter>(stages->store, clock_, state, *this,
                                                                wakers_[kSnapshot]);
   stages->watches = std::make_unique<NodeWatches>(simulation_, *this, state.interest);
@@ -390,7 +390,7 @@ void Node::drain(Kind kind) {
 }
 
 void Node::free_turn() {
-  if (stages_ != nullptr) stages_->applier->take_back_early();
+  if (stages_ != nullptr) stages_->applier->abort_speculation();
 }
 
 bool Node::busy() const {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "raft/configuration.h"
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 #include "server/client/loop_group.h"
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"
@@ -84,7 +84,7 @@ class NodeLoops::Driver final : public net::LoopDriver {
   void feed() {
     for (const auto& pipe : pipes_) {
       if (!pipe->accepted()) {
-        loop_->users().refresh();  // as drain() does before it accepts a socket
+        loop_->part<server::Users>().refresh();  // as drain() does before it accepts a socket
         pipe->accept(*loop_->add_local(pipe, pipe->session_id()).connection);
       }
       pipe->feed(world_);

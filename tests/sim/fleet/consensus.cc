@@ -58,7 +58,7 @@ void Consensus::change(replica::AdminRequest request, replica::AdminDone done, b
 
 void Consensus::write(uint64_t number) {
   if (core_.role() != raft::Role::kLeader) return;
-  if (number != kUpkeep && fleet_.bug != Bug::kUnmarkedWrites) {
+  if (number != kMaintenance && fleet_.bug != Bug::kUnmarkedWrites) {
     if (!replica::admit_client_write(core_, machine_.wall_ms())) return;
     fleet_.referee.admitted_write(machine_);
   }

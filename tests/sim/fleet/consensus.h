@@ -29,7 +29,7 @@ class Consensus final : private replica::PeerGateway {
   void tick();
   void linked(raft::NodeId node) { administration_.linked(node); }
   void change(replica::AdminRequest request, replica::AdminDone done, bool forward = true);
-  // Does nothing unless it leads. `number` may be kUpkeep.
+  // Does nothing unless it leads. `number` may be kMaintenance.
   void write(uint64_t number);
 
  private:

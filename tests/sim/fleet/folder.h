@@ -14,7 +14,7 @@
 namespace kvorum::sim::fleet {
 
 // An entry that no client has asked for, such as one that removes expired keys.
-inline constexpr uint64_t kUpkeep = 0;
+inline constexpr uint64_t kMaintenance = 0;
 using Writes = std::vector<uint64_t>;
 
 struct Folder {

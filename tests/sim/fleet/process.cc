@@ -51,7 +51,7 @@ void Process::tick() {
     if (ticks_ % kDialTicks == 0) dial_all();
     consensus_->tick();
     if (ticks_ % kLookTicks == 0 && !core_.holds_back()) {
-      consensus_->write(fleet_.referee.has_clients(machine_) ? fleet_.new_write() : kUpkeep);
+      consensus_->write(fleet_.referee.has_clients(machine_) ? fleet_.new_write() : kMaintenance);
     }
   }
   ++ticks_;

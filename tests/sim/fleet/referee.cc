@@ -86,7 +86,7 @@ void Referee::applied(Machine& machine, const raft::Entry& entry, bool own) {
   }
   cluster.established |= own;
   if (!own || entry.kind != raft::EntryKind::kCommands) return;
-  cluster.accepted |= entry.data != std::to_string(kUpkeep);
+  cluster.accepted |= entry.data != std::to_string(kMaintenance);
   if (cluster.accepted && cluster.fate == Cluster::Fate::kYielded) {
     world_.violated("{} has accepted a write for a cluster that has yielded", machine.name);
   }

@@ -10,7 +10,7 @@ class LocalReader;
 class Scheduler;
 class Subscribers;
 class TrackingRedirects;
-class WindDown;
+class ConnectionDrain;
 
 struct ClusterParts {
   LoopContext& context;
@@ -18,7 +18,7 @@ struct ClusterParts {
   LocalReader& reader;
   Subscribers& subscribers;
   TrackingRedirects& redirects;
-  WindDown& wind_down;
+  ConnectionDrain& connection_drain;
   ClusterShare& cluster;
 };
 

@@ -4,16 +4,16 @@
 #include <memory>
 
 #include "config/options.h"
-#include "server/client/auditing.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/disk_admission.h"
-#include "server/client/local_reader.h"
 #include "server/client/loops.h"
-#include "server/client/read_rules.h"
-#include "server/client/settings/configured_users.h"
-#include "server/client/settings/option_settings.h"
+#include "server/reads/local_reader.h"
+#include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
+#include "server/settings/configured_users.h"
+#include "server/settings/option_settings.h"
+#include "server/writes/auditing.h"
+#include "server/writes/disk_admission.h"
 
 namespace kvorum::server {
 
@@ -29,7 +29,7 @@ command::SettingsReport ClusterSettings::make_report(storage::View& view) const 
   const Config& started = node.settings.started();
   command::SettingsReport report{.node = node.identity.node.value(),
                                  .run = node.identity.run,
-                                 .is_late = node.settings_progress.has_early_change.load(),
+                                 .is_late = node.settings_progress.has_legacy_change.load(),
                                  .source = user_source_of(started, node.settings.has_file()),
                                  .options = given_settings(started, node.initial_users),
                                  .registry_prefixes = node.registry_prefixes};
@@ -151,13 +151,13 @@ void ClusterSettings::renew_report() {
   is_in_flight_ = false;
 }
 
-void ClusterSettings::look_after() {
+void ClusterSettings::tick() {
   const replica::NodeState& state = loop_.context.node.state;
   if (!knows_the_cluster(state) || state.joining()) return;
   if (loop_.context.number == 0 || notes_reported_ != ReportForm::kOneCommand) declare();
   if (loop_.context.number != 0 || !is_declared()) return;
   refresh();
-  log_.look_after(values_, loop_.reader.view());
+  log_.tick(values_, loop_.reader.view());
 }
 
 // Following
@@ -267,7 +267,7 @@ Result<command::Settings> ClusterSettings::to_be_logged(const Session& session,
     return fail("{}", state.loading.refusal(state.applied_index.load(), node.clock.monotonic()));
   }
   const FeatureLevel level = loop_.context.feature_level();
-  if (!level.has_settings()) node.settings_progress.has_early_change.store(true);
+  if (!level.has_settings()) node.settings_progress.has_legacy_change.store(true);
   command::Settings logged;
   for (auto& [name, value] : wanted) {
     if (level.has_settings() || name != setting::kVersioned) {
@@ -291,12 +291,13 @@ void ClusterSettings::change(const Session& session, const command::Settings& wa
 }
 
 void ClusterSettings::spread(std::function<void()> done) {
-  const SurveyWords question{survey::kOptionSet,
-                             std::to_string(loop_.context.node.state.applied_index.load())};
-  loop_.cluster.surveys().ask_others(question, [this, then = std::move(done)](const SurveyWords&) {
-    loop_.context.loops.post_to<ClusterParts>(
-        0, [then](ClusterParts& first) { first.cluster.settings().adopt(then); });
-  });
+  const QueryWords question{query::kOptionSet,
+                            std::to_string(loop_.context.node.state.applied_index.load())};
+  loop_.cluster.scatter_gather().ask_others(
+      question, [this, then = std::move(done)](const QueryWords&) {
+        loop_.context.loops.post_to<ClusterParts>(
+            0, [then](ClusterParts& first) { first.cluster.settings().adopt(then); });
+      });
 }
 
 void ClusterSettings::adopt(std::function<void()> done) {

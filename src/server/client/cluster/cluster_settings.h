@@ -14,9 +14,9 @@
 #include "base/result.h"
 #include "command/settings/settings_ledger.h"
 #include "server/client/cluster/cluster_parts.h"
-#include "server/client/settings/earlier_reports.h"
-#include "server/client/settings/settings_log.h"
 #include "server/session/session.h"
+#include "server/settings/earlier_reports.h"
+#include "server/settings/settings_log.h"
 #include "state/cache/caches.h"
 
 namespace kvorum::server {
@@ -42,7 +42,7 @@ class ClusterSettings {
            report_form_of(loop_.context.feature_level());
   }
   // Call this regularly.
-  void look_after();
+  void tick();
   // Call this before commands run or changes are delivered. Cheap if nothing has changed.
   void refresh();
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/client/channel/channel.h"
-#include "server/client/local_reader.h"
+#include "server/channel/channel.h"
 #include "server/client/loops.h"
 #include "server/client/messages/message_exchange.h"
 #include "server/peer_services.h"
+#include "server/reads/local_reader.h"
 #include "state/keyspace.h"
 
 namespace kvorum::server {
@@ -20,14 +20,14 @@ constexpr size_t kReadsInNote = 4096;
 
 ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
                            WriteBatcher& writes, Subscribers& subscribers,
-                           TrackingRedirects& redirects, WindDown& wind_down)
-    : loop_{context, scheduler, reader, subscribers, redirects, wind_down, *this},
+                           TrackingRedirects& redirects, ConnectionDrain& connection_drain)
+    : loop_{context, scheduler, reader, subscribers, redirects, connection_drain, *this},
       writes_(writes),
-      surveys_(loop_),
+      scatter_gather_(loop_),
       settings_(loop_),
       evictor_(context, reader, writes_),
-      reports_(context, writes_, surveys_),
-      dead_reporters_(context, writes_, surveys_),
+      reports_(context, writes_, scatter_gather_),
+      dead_reporters_(context, writes_, scatter_gather_),
       publisher_(context) {
   context.loops.enrol(loop_);
 }
@@ -95,17 +95,17 @@ void ClusterShare::tell_of_reads(size_t reads_min) {
   }
 }
 
-void ClusterShare::look_after() {
+void ClusterShare::tick() {
   refresh();
   receivers_.clear();  // links come and go
-  surveys_.look_after();
-  settings_.look_after();
+  scatter_gather_.tick();
+  settings_.tick();
   if (loop_.context.number != 0) return;
   loop_.context.node.state.key_uses.set_has_peers(loop_.context.node.state.has_peers.load());
   tell_of_reads(1);
   dead_reporters_.look(reporters_);
-  loop_.context.loops.messages().look_after();
-  loop_.context.loops.channel().look_after();
+  loop_.context.loops.messages().tick();
+  loop_.context.loops.channel().tick();
 }
 
 }  // namespace kvorum::server

@@ -11,14 +11,14 @@
 #include <vector>
 
 #include "base/string_hash.h"
-#include "server/client/cache/evictor.h"
+#include "server/cache/evictor.h"
 #include "server/client/cluster/cluster_parts.h"
 #include "server/client/cluster/cluster_settings.h"
 #include "server/client/cluster/dead_reporters.h"
+#include "server/client/cluster/scatter_gather.h"
 #include "server/client/cluster/subscriber_reports.h"
-#include "server/client/cluster/surveys.h"
 #include "server/client/messages/publisher.h"
-#include "server/client/own_writes.h"
+#include "server/writes/own_writes.h"
 
 namespace kvorum::server {
 
@@ -27,10 +27,10 @@ class ClusterShare {
   // Only keeps the references, so the last three may be constructed later.
   ClusterShare(LoopContext& context, Scheduler& scheduler, LocalReader& reader,
                WriteBatcher& writes, Subscribers& subscribers, TrackingRedirects& redirects,
-               WindDown& wind_down);
+               ConnectionDrain& connection_drain);
 
   OwnWrites& writes() { return writes_; }
-  Surveys& surveys() { return surveys_; }
+  ScatterGather& scatter_gather() { return scatter_gather_; }
   ClusterParts& parts() { return loop_; }
   ClusterSettings& settings() { return settings_; }
   SubscriberReports& reports() { return reports_; }
@@ -44,7 +44,7 @@ class ClusterShare {
   // Call this at the end of every turn, before the writes are sent.
   void finish_turn();
   // Call this regularly.
-  void look_after();
+  void tick();
 
  private:
   void evict();
@@ -52,7 +52,7 @@ class ClusterShare {
 
   ClusterParts loop_;
   OwnWrites writes_;
-  Surveys surveys_;
+  ScatterGather scatter_gather_;
   ClusterSettings settings_;
   Evictor evictor_;
   SubscriberReports reports_;

@@ -53,7 +53,7 @@ void DeadReporters::ask_who_runs(const std::vector<command::Reporter>& reporters
   }
   missed_surveys_ = std::move(current);
   if (missed_surveys_.empty()) return;
-  surveys_.ask_others({survey::kRun}, [this](const SurveyWords& runs) {
+  scatter_gather_.ask_others({query::kRun}, [this](const QueryWords& runs) {
     for (auto& [run, missed] : missed_surveys_) {
       missed = std::ranges::find(runs, std::to_string(run)) != runs.end() ? 0 : missed + 1;
     }

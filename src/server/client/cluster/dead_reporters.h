@@ -8,16 +8,16 @@
 #include <vector>
 
 #include "command/shared/subscriber_counts.h"
-#include "server/client/cluster/surveys.h"
-#include "server/client/own_writes.h"
+#include "server/client/cluster/scatter_gather.h"
 #include "server/session/loop_context.h"
+#include "server/writes/own_writes.h"
 
 namespace kvorum::server {
 
 class DeadReporters {
  public:
-  DeadReporters(const LoopContext& loop, OwnWrites& writes, Surveys& surveys)
-      : loop_(loop), writes_(writes), surveys_(surveys) {}
+  DeadReporters(const LoopContext& loop, OwnWrites& writes, ScatterGather& scatter_gather)
+      : loop_(loop), writes_(writes), scatter_gather_(scatter_gather) {}
 
   // Call this regularly, with the reporters in the replicated state.
   void look(const std::vector<command::Reporter>& reporters);
@@ -28,7 +28,7 @@ class DeadReporters {
 
   const LoopContext& loop_;
   OwnWrites& writes_;
-  Surveys& surveys_;
+  ScatterGather& scatter_gather_;
   std::map<uint64_t, uint32_t> missed_surveys_;  // in a row, by Reporter::run
   Monotonic next_survey_{0};
   size_t removals_in_flight_ = 0;

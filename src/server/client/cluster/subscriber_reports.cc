@@ -37,10 +37,11 @@ size_t held_bytes_max(const OutputBufferLimit& limit) {
 
 }  // namespace
 
-SubscriberReports::SubscriberReports(LoopContext& loop, OwnWrites& writes, Surveys& surveys)
+SubscriberReports::SubscriberReports(LoopContext& loop, OwnWrites& writes,
+                                     ScatterGather& scatter_gather)
     : loop_(loop),
       writes_(writes),
-      surveys_(surveys),
+      scatter_gather_(scatter_gather),
       self_{loop.node.identity.node, loop.node.identity.run, loop.number} {}
 
 void SubscriberReports::count(const Subscription& subscription, bool added,
@@ -136,8 +137,9 @@ void SubscriberReports::logged(bool accepted) {
     changed_.clear();
     return end_part();
   }
-  surveys_.ask_others({survey::kApplied, std::to_string(loop_.node.state.applied_index.load())},
-                      [this](const SurveyWords&) { end_part(); });
+  scatter_gather_.ask_others(
+      {query::kApplied, std::to_string(loop_.node.state.applied_index.load())},
+      [this](const QueryWords&) { end_part(); });
 }
 
 void SubscriberReports::end_part() {

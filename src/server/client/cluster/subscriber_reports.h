@@ -11,15 +11,15 @@
 #include <vector>
 
 #include "command/shared/subscriber_counts.h"
-#include "server/client/cluster/surveys.h"
-#include "server/client/own_writes.h"
+#include "server/client/cluster/scatter_gather.h"
 #include "server/session/loop_context.h"
+#include "server/writes/own_writes.h"
 
 namespace kvorum::server {
 
 class SubscriberReports {
  public:
-  SubscriberReports(LoopContext& loop, OwnWrites& writes, Surveys& surveys);
+  SubscriberReports(LoopContext& loop, OwnWrites& writes, ScatterGather& scatter_gather);
 
   // Not for watches, which get no messages. `limit` is that of the session's output.
   void count(const Subscription& subscription, bool added, const OutputBufferLimit& limit);
@@ -37,7 +37,7 @@ class SubscriberReports {
 
   LoopContext& loop_;
   OwnWrites& writes_;
-  Surveys& surveys_;
+  ScatterGather& scatter_gather_;
   const command::Reporter self_;
 
   std::map<std::string, uint32_t> counts_;  // by topic; never 0
@@ -49,7 +49,7 @@ class SubscriberReports {
 
   bool in_flight_ = false;
   bool failed_ = false;    // the last report
-  size_t open_parts_ = 0;  // its writes with their survey, and its flush
+  size_t open_parts_ = 0;  // its writes with their query, and its flush
   size_t unanswered_writes_ = 0;
   Monotonic began_{0};                      // see LoopContext::request_time()
   std::vector<SessionReference> reported_;  // they wait for the report in flight

@@ -10,7 +10,7 @@
 #include "resp/reply_writer.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/client/loops.h"
-#include "server/client/write_batcher.h"
+#include "server/writes/write_batcher.h"
 #include "state/key_store.h"
 
 namespace kvorum::server {

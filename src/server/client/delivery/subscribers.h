@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "server/client/delivery/state_views.h"
-#include "server/client/local_reader.h"
+#include "server/reads/local_reader.h"
 #include "server/session/loop_context.h"
 #include "server/session/output_limits.h"
 #include "server/watch/pubsub.h"

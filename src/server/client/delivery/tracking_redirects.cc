@@ -10,7 +10,7 @@
 #include "base/splitmix64.h"
 #include "net/connection.h"
 #include "resp/reply_writer.h"
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 #include "server/client/loops.h"
 #include "server/session/output_limits.h"
 

@@ -4,9 +4,9 @@
 
 #include "base/logger.h"
 #include "command/acl/user.h"
-#include "server/client/hello.h"
 #include "server/client/text.h"
-#include "server/client/users.h"
+#include "server/client/users/hello.h"
+#include "server/client/users/users.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/session/authentication.h"
 

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "server/client/dispatch/answers.h"
-#include "server/client/read_rules.h"
 #include "server/client/scheduler/read_points.h"
+#include "server/reads/read_rules.h"
 
 namespace kvorum::server {
 

@@ -5,10 +5,10 @@
 
 #include "base/logger.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/monitors.h"
-#include "server/client/slow_notes.h"
-#include "server/client/transaction_reads.h"
-#include "server/client/users.h"
+#include "server/client/dispatch/transaction_reads.h"
+#include "server/client/introspection/monitors.h"
+#include "server/client/introspection/slow_notes.h"
+#include "server/client/users/users.h"
 
 namespace kvorum::server {
 

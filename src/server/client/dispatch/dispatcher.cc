@@ -6,16 +6,16 @@
 
 #include "base/logger.h"
 #include "replica/members/feature_levels.h"
-#include "server/client/affected_requests.h"
-#include "server/client/disk_admission.h"
-#include "server/client/monitors.h"
+#include "server/client/dispatch/transaction_reads.h"
+#include "server/client/introspection/monitors.h"
 #include "server/client/text.h"
-#include "server/client/transaction_reads.h"
-#include "server/client/users.h"
+#include "server/client/users/affected_requests.h"
+#include "server/client/users/users.h"
 #include "server/client/waiting/move_chains.h"
 #include "server/client_memory.h"
 #include "server/session/authentication.h"
 #include "server/watch/watch_channel.h"
+#include "server/writes/disk_admission.h"
 
 namespace kvorum::server {
 
@@ -186,8 +186,8 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
        subscribes_to(is_watch_channel, session, call))) {
     return loading.refusal(node_.state.applied_index.load(), node_.clock.monotonic());
   }
-  if (std::string early = replica::too_early(spec, call.args, node_.state); !early.empty())
-    return early;
+  if (std::string why = replica::level_refusal(spec, call.args, node_.state); !why.empty())
+    return why;
   if (node_.state.read_only.load(std::memory_order_relaxed) &&
       needs_intact_store(spec, node_.store)) {
     return std::string(is_write(spec) ? replica::kDamagedReadOnly : why_view_is_lost(node_.state));

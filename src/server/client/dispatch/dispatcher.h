@@ -10,7 +10,7 @@
 #include "server/client/dispatch/script_commands.h"
 #include "server/client/dispatch/transactions.h"
 #include "server/client/dispatch/user_gate.h"
-#include "server/client/renamed_commands.h"
+#include "server/client/users/renamed_commands.h"
 
 namespace kvorum::server {
 

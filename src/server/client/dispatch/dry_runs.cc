@@ -6,8 +6,8 @@
 
 #include "command/brief.h"
 #include "command/dry_run.h"
-#include "server/client/write_load.h"
 #include "server/command_limits.h"
+#include "server/writes/write_load.h"
 
 namespace kvorum::server {
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 
 #include "server/client/dispatch/answers.h"
-#include "server/client/local_reader.h"
-#include "server/client/write_batcher.h"
+#include "server/reads/local_reader.h"
+#include "server/writes/write_batcher.h"
 
 namespace kvorum::server {
 

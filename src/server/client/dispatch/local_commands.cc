@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/client/cluster/earlier_messages.h"
-#include "server/client/users.h"
+#include "server/client/users/users.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {

@@ -6,8 +6,8 @@
 
 #include "script/commands.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/read_rules.h"
 #include "server/client/waiting/blocked_writes.h"
+#include "server/reads/read_rules.h"
 #include "state/collection/stored.h"
 #include "state/database.h"
 

@@ -12,7 +12,7 @@
 
 #include "server/client/dispatch/short_reads.h"
 #include "server/client/dispatch/writing_scripts.h"
-#include "server/client/write_batcher.h"
+#include "server/writes/write_batcher.h"
 
 namespace kvorum::server {
 

@@ -9,7 +9,7 @@
 #include "server/client/dispatch/rider_answers.h"
 #include "server/client/dispatch/transaction_replies.h"
 #include "server/client/dispatch/writing_scripts.h"
-#include "server/client/write_batcher.h"
+#include "server/writes/write_batcher.h"
 
 namespace kvorum::server {
 

@@ -6,8 +6,8 @@
 #include "command/acl/permissions.h"
 #include "command/qualified_command.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/read_rules.h"
-#include "server/client/users.h"
+#include "server/client/users/users.h"
+#include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
 #include "state/database.h"
 

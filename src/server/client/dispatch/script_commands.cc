@@ -4,7 +4,7 @@
 
 #include "command/executable.h"
 #include "script/commands.h"
-#include "server/client/disk_admission.h"
+#include "server/writes/disk_admission.h"
 
 namespace kvorum::server {
 namespace {

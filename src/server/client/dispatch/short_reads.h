@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "server/client/dispatch/answers.h"
-#include "server/client/local_reader.h"
-#include "server/client/long_reads.h"
+#include "server/client/dispatch/long_reads.h"
+#include "server/reads/local_reader.h"
 #include "server/watch/miss_notices.h"
 #include "state/keyspace.h"
 

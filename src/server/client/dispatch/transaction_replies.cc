@@ -5,7 +5,7 @@
 
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/dispatch/short_reads.h"
-#include "server/client/transaction_reads.h"
+#include "server/client/dispatch/transaction_reads.h"
 
 namespace kvorum::server {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "server/client/dispatch/local_commands.h"
-#include "server/client/long_reads.h"
+#include "server/client/dispatch/long_reads.h"
 
 namespace kvorum::server {
 

@@ -9,16 +9,16 @@
 #include "command/brief.h"
 #include "command/executable.h"
 #include "command/parse.h"
-#include "server/client/auditing.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/disk_admission.h"
-#include "server/client/transaction_reads.h"
-#include "server/client/users.h"
+#include "server/client/dispatch/transaction_reads.h"
+#include "server/client/users/users.h"
 #include "server/client/waiting/blocked_writes.h"
-#include "server/client/write_load.h"
 #include "server/client_memory.h"
 #include "server/command_limits.h"
 #include "server/session/authentication.h"
+#include "server/writes/auditing.h"
+#include "server/writes/disk_admission.h"
+#include "server/writes/write_load.h"
 #include "state/database.h"
 
 namespace kvorum::server {
@@ -197,14 +197,14 @@ void Transactions::execute(ClientContext& client) {
   if (!writes) return read(client, begin(session));
   const uint64_t handled_bytes = session.transaction.handled->bytes;
   RunningTransaction running = begin(session);
-  log_early_messages(running.commands);
+  log_preceding_messages(running.commands);
   send(session, std::move(running), handled_bytes);
 }
 
 // A script publishes when its entry is applied, and a local PUBLISH only afterwards. So one that
 // precedes such a script goes into the entry too, unless it must wait for a change to the client's
 // own subscriptions.
-void Transactions::log_early_messages(std::vector<QueuedCommand>& commands) {
+void Transactions::log_preceding_messages(std::vector<QueuedCommand>& commands) {
   const auto publishes = [](const QueuedCommand& queued) {
     return has_flag(*queued.spec, command::kFlagPublishes);
   };

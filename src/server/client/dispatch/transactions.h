@@ -61,7 +61,7 @@ class Transactions {
   std::string watch_refusal(const Session& session, command::Args keys) const;
   std::string add_to_queue(Session& session, const Call& call, bool logs_in);
   std::string send_refusal(const Session& session) const;
-  void log_early_messages(std::vector<QueuedCommand>& commands);
+  void log_preceding_messages(std::vector<QueuedCommand>& commands);
   RunningTransaction begin(Session& session);
   void keep(Session& session, RunningTransaction running);
   void send(Session& session, RunningTransaction running, uint64_t handled_bytes);

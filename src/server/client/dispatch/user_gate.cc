@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "server/client/hello.h"
-#include "server/client/read_rules.h"
-#include "server/client/settings/option_settings.h"
-#include "server/client/users.h"
+#include "server/client/users/hello.h"
+#include "server/client/users/users.h"
+#include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
+#include "server/settings/option_settings.h"
 #include "server/watch/watch_channel.h"
 
 namespace kvorum::server {

@@ -4,11 +4,11 @@
 
 #include "command/brief.h"
 #include "command/executable.h"
-#include "server/client/auditing.h"
-#include "server/client/disk_admission.h"
 #include "server/client/waiting/blocked_writes.h"
 #include "server/client_memory.h"
 #include "server/session/authentication.h"
+#include "server/writes/auditing.h"
+#include "server/writes/disk_admission.h"
 
 namespace kvorum::server {
 

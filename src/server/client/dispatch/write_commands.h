@@ -10,8 +10,8 @@
 #include "server/client/dispatch/dry_runs.h"
 #include "server/client/dispatch/local_commands.h"
 #include "server/client/dispatch/pipelining.h"
-#include "server/client/write_batcher.h"
-#include "server/client/write_load.h"
+#include "server/writes/write_batcher.h"
+#include "server/writes/write_load.h"
 
 namespace kvorum::server {
 

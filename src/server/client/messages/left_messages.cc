@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/client/write_batcher.h"
+#include "server/writes/write_batcher.h"
 
 namespace kvorum::server {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/client/loops.h"
 #include "server/node_services.h"
@@ -127,7 +127,7 @@ void MessageExchange::finish_turn() {
   if (!forwarded_.empty()) step(false);
 }
 
-void MessageExchange::look_after() {
+void MessageExchange::tick() {
   if (meshed_.load() || orders()) step(true);
 }
 

@@ -52,7 +52,7 @@ class MessageExchange final : public Stage {
   bool try_forward(const ChannelMessage& message, bool ordered);
   // Call this at the end of every turn, before the replies are sent.
   void finish_turn();
-  void look_after();
+  void tick();
   bool drain() override;
 
  private:

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "raft/types.h"
-#include "server/client/channel/link.h"
+#include "server/channel/link.h"
 #include "server/client/messages/message_order.h"
 #include "server/client/messages/topic_filter.h"
 

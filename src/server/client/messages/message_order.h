@@ -9,7 +9,7 @@
 #include <map>
 #include <vector>
 
-#include "server/client/channel/bundle.h"
+#include "server/channel/bundle.h"
 
 namespace kvorum::server {
 

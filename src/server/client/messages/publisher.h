@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "server/client/channel/bundle.h"
+#include "server/channel/bundle.h"
 #include "server/client/client_context.h"
 #include "server/session/loop_context.h"
 

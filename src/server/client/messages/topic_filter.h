@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/glob.h"
-#include "server/client/channel/bundle.h"
+#include "server/channel/bundle.h"
 
 namespace kvorum::server {
 

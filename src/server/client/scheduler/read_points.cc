@@ -84,7 +84,7 @@ void ReadPoints::end(uint64_t context, bool reached) {
   }
 }
 
-void ReadPoints::look_after() {
+void ReadPoints::tick() {
   for (const Asker& asker : std::exchange(unanswered_, {})) {
     Session* const session = find(asker);
     if (session == nullptr) continue;

@@ -46,7 +46,7 @@ class ReadPoints {
   // A second answer may lower the index. Call Scheduler::applied() afterwards.
   void answered(uint64_t context, bool granted, raft::Index index);
   // Call this regularly. Wakes the requests whose question failed, so that they ask again.
-  void look_after();
+  void tick();
 
  private:
   struct Asker {

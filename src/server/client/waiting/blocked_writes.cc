@@ -9,12 +9,12 @@
 #include "command/handled_value.h"
 #include "command/parse.h"
 #include "command/table.h"
-#include "server/client/auditing.h"
-#include "server/client/channel/channel.h"
+#include "server/channel/channel.h"
 #include "server/client/loops.h"
-#include "server/client/read_rules.h"
-#include "server/client/write_load.h"
+#include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
+#include "server/writes/auditing.h"
+#include "server/writes/write_load.h"
 
 namespace kvorum::server {
 
@@ -60,8 +60,8 @@ WaitingLines::Demand demand_of(const command::CommandSpec& spec, Args args) {
           std::clamp<uint64_t>(takes, 1, WaitingLines::kTakesAll)};
 }
 
-// An early try may fail because the write before it did. That must not end the wait, unless the try
-// may have taken something. An error that does concern the waiter recurs in a regular try.
+// An optimistic try may fail because the write before it did. That must not end the wait, unless
+// the try may have taken something. An error that does concern the waiter recurs in a regular try.
 bool failed_without_effect(const WriteReply& reply) {
   if (!reply.failed) return reply.bytes.starts_with("-WRONGTYPE");
   return reply.bytes.find("nothing was written") != std::string_view::npos;
@@ -322,7 +322,7 @@ void BlockedWrites::tried(uint64_t number, const WriteReply& reply) {
     return remove(found);
   }
   const bool in_vain = std::exchange(taker.withdrawn, false) || found_nothing(reply.bytes) ||
-                       (taker.early && failed_without_effect(reply));
+                       (taker.optimistic && failed_without_effect(reply));
   if (in_vain && !taker.cancelled) {
     lines_.end_try(number);
     return exchange_.announce(number);
@@ -365,7 +365,7 @@ void BlockedWrites::finish_turn() {
   chains_.finish_turn();
 }
 
-void BlockedWrites::look_after() {
+void BlockedWrites::tick() {
   stalled_ticks_ = tries_ > 0 || !crowded_.empty() ? stalled_ticks_ + 1 : 0;
   if (takers_.empty() && in_use_ticks_ > 0) --in_use_ticks_;
   exchange_.tick(loop_.node.state.applied_index.load());
@@ -393,7 +393,7 @@ void BlockedWrites::serve(const std::string& key, uint64_t first, WaitingLines::
   if (stopped_ || supply.expected == 0) return;
   for (const Offer offer : lines_.offers(key, lines_.demand(first).queue, supply)) {
     if (!may_try(key, offer)) return;
-    if (!try_key(key, offer, offer.early ? Basis::kPush : Basis::kStored)) return;
+    if (!try_key(key, offer, offer.optimistic ? Basis::kPush : Basis::kStored)) return;
   }
 }
 
@@ -423,7 +423,7 @@ bool BlockedWrites::try_key(const std::string& key, Offer offer, Basis basis) {
     crowded_.push_back(key);
     return false;
   }
-  taker.early = basis != Basis::kStored;
+  taker.optimistic = basis != Basis::kStored;
   basis == Basis::kGuess ? lines_.begin_probe(offer.number) : lines_.begin_try(offer, key);
   send(offer.number, taker, args, handled);
   return true;

@@ -1,7 +1,7 @@
 // BlockedWrites: the clients of a loop whose writes wait until a key has something for them
 // (BLPOP). Such a write is tried by sending it for replication, where it never waits: it replies
 // null if there is nothing. It is tried when it gets an offer (WaitingLines), and there is room for
-// what it handles (WriteBatcher). An early try counts on a write that is still in flight, and
+// what it handles (WriteBatcher). An optimistic try counts on a write that is still in flight, and
 // shares its commit. A try that has not left this node is withdrawn when its client stops waiting.
 // Used by the loop's thread only.
 #pragma once
@@ -21,13 +21,13 @@
 #include "base/clock.h"
 #include "command/spec.h"
 #include "server/client/client_context.h"
-#include "server/client/local_reader.h"
 #include "server/client/waiting/move_chains.h"
 #include "server/client/waiting/pushes_in_flight.h"
 #include "server/client/waiting/waiter_exchange.h"
 #include "server/client/waiting/waiting_lines.h"
-#include "server/client/write_batcher.h"
+#include "server/reads/local_reader.h"
 #include "server/session/loop_context.h"
+#include "server/writes/write_batcher.h"
 #include "state/keyspace.h"
 
 namespace kvorum::server {
@@ -75,7 +75,7 @@ class BlockedWrites {
   // Whether the loop needs a turn when the applied index moves. Any thread.
   bool awaits_applied() const { return awaits_applied_.load(); }
   // Call this every 100 ms.
-  void look_after();
+  void tick();
 
   // There may be room for more tries.
   void resume();
@@ -101,7 +101,7 @@ class BlockedWrites {
     EventId since = {};                       // the newest change when it began to wait
     bool in_flight = false;
     WriteReference write = {};  // while in flight
-    bool early = false;         // its try counts on a write in flight
+    bool optimistic = false;    // its try counts on a write in flight
     bool cancelled = false;     // while in flight
     bool withdrawn = false;     // the try will have no effect
     bool feeds_move = false;    // its try moves to a list at which another move waits

@@ -12,8 +12,8 @@ namespace kvorum::server {
 
 namespace {
 
-// An early try names all keys of its waiter.
-constexpr size_t kKeysOfEarlyTryMax = 64;
+// An optimistic try names all keys of its waiter.
+constexpr size_t kKeysOfOptimisticTryMax = 64;
 
 }  // namespace
 
@@ -24,13 +24,13 @@ bool BlockedWrites::may_try(const std::string& key, Offer offer) {
   const auto is_unsettled = [&](const std::string& other) {
     return other != key && keys_.find_taken(other)->unsettled_batch > writes_.answered().batch;
   };
-  const bool allowed = offer.early ? names.size() <= kKeysOfEarlyTryMax &&
-                                         lines_.leads_other_lines(offer.number, key) &&
-                                         std::ranges::none_of(names, is_unsettled)
-                                   : !has_earlier_key(key, offer.number);
+  const bool allowed = offer.optimistic ? names.size() <= kKeysOfOptimisticTryMax &&
+                                              lines_.leads_other_lines(offer.number, key) &&
+                                              std::ranges::none_of(names, is_unsettled)
+                                        : !has_earlier_key(key, offer.number);
   if (allowed) return true;
   short_.insert(key);
-  if (offer.early)
+  if (offer.optimistic)
     keys_.find_taken(key)->unsettled_batch =
         std::max(fed_batch_, keys_.find_taken(key)->unsettled_batch);
   return false;
@@ -63,12 +63,12 @@ bool BlockedWrites::has_earlier_key(const std::string& key, uint64_t number) {
   return whole && found;
 }
 
-// Before an early try, the log may have writes to the other keys that this node has not seen. So
-// the try has these keys first.
+// Before an optimistic try, the log may have writes to the other keys that this node has not seen.
+// So the try has these keys first.
 std::vector<std::string> BlockedWrites::words_of_try(const std::string& key, Offer offer) const {
   const Taker& taker = takers_.at(offer.number);
   std::vector<std::string> names = lines_.demand(offer.number).keys;
-  if (!offer.early || names.size() == 1) return blocking(taker).with_key(taker.args, key);
+  if (!offer.optimistic || names.size() == 1) return blocking(taker).with_key(taker.args, key);
   std::erase(names, key);
   std::vector<std::string> words = taker.words;
   const std::vector<std::string_view> places = command::keys_of(*taker.spec, taker.args);

@@ -20,7 +20,7 @@
 #include "base/clock.h"
 #include "server/client/client_context.h"
 #include "server/client/delivery/subscribers.h"
-#include "server/client/local_reader.h"
+#include "server/reads/local_reader.h"
 #include "server/session/loop_context.h"
 #include "server/watch/history_scan.h"
 #include "server/watch/stream_questions.h"

@@ -47,8 +47,8 @@ class WaitingLines {
   // The permission to try a waiter of this loop.
   struct Offer {
     uint64_t number = 0;
-    uint64_t claim = 0;  // how many elements it will take away
-    bool early = false;  // the stored elements are not enough for it
+    uint64_t claim = 0;       // how many elements it will take away
+    bool optimistic = false;  // the stored elements are not enough for it
   };
 
   // `on_move` is called with each key at which a waiter of this loop may have moved up.
