@@ -176,7 +176,8 @@ class Machines(contextlib.ExitStack):
             yield
         except (OSError, harness.ReplyError) as error:
             self.check_alive(seconds=5)
-            raise Fault(repr(error)) from error
+            logs = (" / ".join(node.log().splitlines()[-6:])[-1200:] for node in self.nodes)
+            raise Fault("\n  log:   ".join([repr(error), *logs])) from error
 
     def check_recovery(self):
         """FLUSHALL and then SET must work, on every member."""
