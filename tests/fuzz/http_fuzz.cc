@@ -2,13 +2,13 @@
 // Requests are framed in the same way however they arrive, and a body is never taken for a request.
 
 #include <fmt/format.h>
+#include <utf8cpp/utf8.h>
 
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
 #include "base/glob.h"
 #include "base/letter_case.h"
-#include "base/utf8.h"
 #include "client/event.h"
 #include "frontend/http/conditions.h"
 #include "frontend/http/cross_site.h"
@@ -60,9 +60,9 @@ void check_text(const std::string& input) {
   using Json = nlohmann::json;
   const Json repaired =
       Json::parse(Json(input).dump(-1, ' ', false, Json::error_handler_t::replace));
-  CHECK(is_utf8(input) == (repaired == input));
+  CHECK(utf8::is_valid(input) == (repaired == input));
   const Json text = Json::parse(json_text(input));
-  CHECK(is_utf8(input) ? text == input : text.at("base64") == net::encode_base64(input));
+  CHECK(utf8::is_valid(input) ? text == input : text.at("base64") == net::encode_base64(input));
   CHECK(parse_basic("Basic " + net::encode_base64("u:" + input)).value().password == input);
 }
 

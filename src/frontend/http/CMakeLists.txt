@@ -17,3 +17,6 @@ kvorum_module(kvorum_http
   DEPENDS kvorum_base kvorum_resp kvorum_net kvorum_client
 )
 target_link_libraries(kvorum_http PRIVATE nlohmann_json::nlohmann_json)
+
+find_path(UTFCPP_INCLUDE_DIR utf8cpp/utf8.h REQUIRED)
+target_include_directories(kvorum_http SYSTEM PUBLIC ${UTFCPP_INCLUDE_DIR})

@@ -1,12 +1,13 @@
 #include "frontend/http/discovery.h"
 
+#include <utf8cpp/utf8.h>
+
 #include <algorithm>
 #include <cctype>
 #include <map>
 #include <memory>
 #include <set>
 
-#include "base/utf8.h"
 #include "frontend/http/node_calls.h"
 #include "frontend/http/registry_scan.h"
 
@@ -62,7 +63,7 @@ class TargetList final : public RegistryScan {
   // Skips malformed instances, because one of them could make Prometheus reject the whole list.
   void add(JudgedInstance instance) override {
     if (instance.endpoint.port == 0 || overflows() || left_out_.contains(instance.service)) return;
-    if (!is_utf8(instance.service) || !is_utf8(instance.name)) return;
+    if (!utf8::is_valid(instance.service) || !utf8::is_valid(instance.name)) return;
     const std::string labels = detail_labels(instance);
     const std::string item = fmt::format(
         R"({{"targets":[{}],"labels":{{"__meta_kvorum_service":{},)"

@@ -1,13 +1,13 @@
 #include "frontend/http/json.h"
 
 #include <fmt/format.h>
+#include <utf8cpp/utf8.h>
 
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/utf8.h"
 #include "frontend/http/request_text.h"
 #include "net/base64.h"
 
@@ -26,10 +26,10 @@ class CommandReader final : public nlohmann::json::json_sax_t {
   // The parser has checked that `text` is UTF-8.
   bool string(std::string& text) override {
     std::string bytes;
-    for (size_t i = 0; i < text.size(); ++i) {
-      const auto lead = static_cast<uint8_t>(text[i]);
-      if (lead > 0xc3) return false;
-      bytes.push_back(static_cast<char>(lead < 0x80 ? lead : lead << 6 | (text[++i] & 0x3f)));
+    for (auto at = text.begin(); at != text.end();) {
+      const uint32_t code = utf8::unchecked::next(at);
+      if (code > 0xff) return false;
+      bytes.push_back(static_cast<char>(code));
     }
     return add(std::move(bytes));
   }
@@ -118,12 +118,12 @@ std::string json_string(std::string_view bytes) {
 }
 
 std::string json_text(std::string_view bytes) {
-  if (is_utf8(bytes)) return nlohmann::json(std::string(bytes)).dump();
+  if (utf8::is_valid(bytes)) return nlohmann::json(std::string(bytes)).dump();
   return fmt::format(R"({{"base64":"{}"}})", net::encode_base64(bytes));
 }
 
 void append_text(net::ReplyBody& body, std::string_view bytes) {
-  const bool is_text = is_utf8(bytes);
+  const bool is_text = utf8::is_valid(bytes);
   body.text() += is_text ? "\"" : R"({"base64":")";
   while (!bytes.empty() && body.fits()) {
     size_t size = std::min(bytes.size(), kStepBytes);

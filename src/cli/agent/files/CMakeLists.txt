@@ -6,3 +6,6 @@ kvorum_module(kvorum_agent_files COLD
   DEPENDS kvorum_base kvorum_config kvorum_net kvorum_client kvorum_consul
     nlohmann_json::nlohmann_json
 )
+
+find_path(UTFCPP_INCLUDE_DIR utf8cpp/utf8.h REQUIRED)
+target_include_directories(kvorum_agent_files SYSTEM PRIVATE ${UTFCPP_INCLUDE_DIR})

@@ -1,13 +1,15 @@
 #include "cli/agent/files/syntax.h"
 
+#include <utf8cpp/utf8.h>
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
 #include <cmath>
+#include <iterator>
 #include <vector>
 
 #include "base/file_text.h"
-#include "base/utf8.h"
 #include "config/read_file.h"
 
 namespace kvorum::cli::agent {
@@ -20,13 +22,6 @@ struct Mistake {
   size_t at = 0;
   std::string what;
 };
-
-void append_utf8(std::string& text, uint32_t code) {
-  const int tail = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  constexpr uint32_t kLead[] = {0, 0xc0, 0xe0, 0xf0};
-  text += static_cast<char>(kLead[tail] | code >> (6 * tail));
-  for (int i = tail - 1; i >= 0; --i) text += static_cast<char>(0x80 | (code >> (6 * i) & 0x3f));
-}
 
 template <class Number, class... Base>
 bool read_whole(std::string_view text, Number& number, Base... base) {
@@ -86,7 +81,7 @@ class HclReader {
   }
 
   std::string checked(size_t start, std::string text) {
-    if (!is_utf8(text)) reject_at(start, "this text is not UTF-8; save the file as UTF-8");
+    if (!utf8::is_valid(text)) reject_at(start, "this text is not UTF-8; save the file as UTF-8");
     return text;
   }
 
@@ -218,7 +213,8 @@ class HclReader {
       return reject(R"(this escape is invalid; write a backslash as \\)");
     }
     at_ += count + (is_octal ? 0 : 1);
-    is_unicode ? append_utf8(text, code) : text.push_back(static_cast<char>(code));
+    if (!is_unicode) return text.push_back(static_cast<char>(code));
+    utf8::unchecked::append(code, std::back_inserter(text));  // checked() refuses a surrogate
   }
 
   // With <<-, the indentation of the closing word is removed if every line has it.
