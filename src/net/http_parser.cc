@@ -3,7 +3,8 @@
 // Beast 1.74 asserts that an empty chunked body does not arrive in pieces, yet parses it correctly.
 #define BOOST_DISABLE_ASSERTS
 #include <algorithm>
-#include <boost/beast/http/basic_parser.hpp>
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/status.hpp>
 #include <cctype>
 #include <utility>
@@ -55,6 +56,25 @@ std::string_view take_authority(std::string_view& target) {
 }
 
 }  // namespace
+
+std::optional<HttpReplyHead> parse_reply_head(std::string_view text) {
+  using beast::http::field;
+  beast::http::response_parser<beast::http::empty_body> parser;
+  parser.header_limit(kReplyHeadBytesMax);
+  parser.skip(true);  // the body
+  beast::error_code code;
+  parser.put(boost::asio::const_buffer(text.data(), text.size()), code);
+  if (code || parser.get().result_int() == 0) return std::nullopt;
+  HttpReplyHead head{.status = static_cast<int>(parser.get().result_int()),
+                     .body_bytes = parser.content_length().value_or(0),
+                     .keep_alive = parser.keep_alive()};
+  for (const auto& header : parser.get()) {
+    const field name = header.name();
+    if (name == field::content_length || name == field::connection || name == field::date) continue;
+    head.headers.emplace_back(std_view(header.name_string()), std_view(header.value()));
+  }
+  return head;
+}
 
 std::string_view http_reason(int status) {
   return std_view(beast::http::obsolete_reason(static_cast<beast::http::status>(status)));

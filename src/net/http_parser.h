@@ -7,8 +7,11 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace kvorum::net {
 
@@ -37,6 +40,19 @@ struct HttpError {
   int status = 0;
   std::string_view message;  // a literal that needs no escaping in JSON
 };
+
+struct HttpReplyHead {
+  int status = 0;
+  size_t body_bytes = 0;  // by Content-Length
+  // Without Content-Length, Connection and Date.
+  std::vector<std::pair<std::string, std::string>> headers{};
+  bool keep_alive = false;
+};
+
+inline constexpr size_t kReplyHeadBytesMax = size_t{64} << 10;
+
+// `text` ends with the empty line. Fails if the head is malformed or too long.
+std::optional<HttpReplyHead> parse_reply_head(std::string_view text);
 
 // The reason phrase of a status.
 std::string_view http_reason(int status);

@@ -55,7 +55,7 @@ class ApiConnection final : public net::HttpHandler {
   void create_session(bool is_overdue);
   void forward();
   void pass_on(const Reply& reply);
-  void add_headers(const ReplyHead& head);
+  void add_headers(const net::HttpReplyHead& head);
 
   Parts& parts_;
   const net::HttpServer& server_;
@@ -131,7 +131,7 @@ void ApiConnection::forward() {
        .is_stale = reads && request_.consistency == client::Freshness::kEventual,
        .reply_timeout = kReplyMargin + (blocks ? request_.wait : std::chrono::milliseconds(0)),
        .on_long_reply =
-           [this](const ReplyHead& head) {
+           [this](const net::HttpReplyHead& head) {
              streams_ = true;
              add_headers(head);
              connection_.begin_stream();
@@ -140,7 +140,7 @@ void ApiConnection::forward() {
       [this](const Reply& reply) { pass_on(reply); });
 }
 
-void ApiConnection::add_headers(const ReplyHead& head) {
+void ApiConnection::add_headers(const net::HttpReplyHead& head) {
   for (const auto& [name, value] : head.headers) connection_.add_header(name, value);
 }
 

@@ -109,7 +109,7 @@ class Cluster::Pending final : public Call,
     return std::chrono::ceil<milliseconds>(end - cluster_.loop_.now());
   }
 
-  void on_head(ReplyHead head) override {
+  void on_head(net::HttpReplyHead head) override {
     reply_.head = std::move(head);
     streams_ = options_.on_piece && reply_.head.status == 200 &&
                reply_.head.body_bytes > kShortReplyBytesMax;

@@ -19,7 +19,7 @@ struct Reply {
   // Otherwise the cluster has not answered, or cannot serve it now.
   bool is_verdict() const { return head.status < 500 && head.status != 429; }
 
-  ReplyHead head;  // a failure has status 500, and says why as a member would
+  net::HttpReplyHead head;  // a failure has status 500, and says why as a member would
   std::string body{};
 };
 
@@ -40,7 +40,7 @@ struct CallOptions {
   std::optional<std::chrono::milliseconds> patience{};
   // With both, a long reply with status 200 comes in pieces, and the final Reply has no body. After
   // `on_piece` has returned false, nothing is read until Call::resume().
-  std::function<void(const ReplyHead&)> on_long_reply{};
+  std::function<void(const net::HttpReplyHead&)> on_long_reply{};
   std::function<bool(std::string_view)> on_piece{};
 };
 

@@ -1,37 +1,12 @@
 #include "cli/agent/link.h"
 
-#include "base/parse_number.h"
-#include "frontend/http/request_text.h"
+#include <utility>
 
 namespace kvorum::cli::agent {
 
 namespace {
 
-constexpr size_t kReplyHeadBytesMax = 64 << 10;
 constexpr std::string_view kEndOfHead = "\r\n\r\n";
-
-// Also tells whether the member closes the connection.
-Result<std::pair<ReplyHead, bool>> parse_head(std::string_view text) {
-  std::string_view line = http::take_until(text, '\n');
-  const bool is_http = http::take_until(line, ' ').starts_with("HTTP/1.");
-  ReplyHead head{parse_number<uint16_t>(http::take_until(line, ' ')).value_or(0)};
-  if (!is_http || head.status == 0) return fail("its reply is not HTTP");
-  bool closes = false;
-  while (!text.empty()) {
-    line = http::take_until(text, '\n');
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    const std::string_view name = http::take_until(line, ':');
-    const std::string_view value = http::trimmed(line);
-    if (name == "Content-Length") {
-      head.body_bytes = parse_number<size_t>(value).value_or(0);
-    } else if (name == "Connection") {
-      closes = value == "close";
-    } else if (name != "Date") {
-      head.headers.emplace_back(name, value);
-    }
-  }
-  return std::pair(std::move(head), closes);
-}
 
 }  // namespace
 
@@ -95,15 +70,15 @@ Status Link::take(std::string_view bytes) {
   if (!body_left_) {
     const size_t end = head_.append(bytes).find(kEndOfHead);
     if (end == std::string::npos) {
-      return head_.size() > kReplyHeadBytesMax ? fail("its reply is not HTTP") : ok();
+      return head_.size() > net::kReplyHeadBytesMax ? fail("its reply is not HTTP") : ok();
     }
     received = std::exchange(head_, {});
     bytes = std::string_view(received).substr(end + kEndOfHead.size());
-    auto parsed = parse_head(std::string_view(received).substr(0, end));
-    if (!parsed) return tl::unexpected(parsed.error());
-    is_last_ = parsed->second || !output_.empty();
-    body_left_ = expects_body_ ? parsed->first.body_bytes : 0;
-    reader_->on_head(std::move(parsed->first));
+    auto head = net::parse_reply_head({received.data(), end + kEndOfHead.size()});
+    if (!head) return fail("its reply is not HTTP");
+    is_last_ = !head->keep_alive || !output_.empty();
+    body_left_ = expects_body_ ? head->body_bytes : 0;
+    reader_->on_head(std::move(*head));
   }
   if (bytes.size() > *body_left_) return fail("its reply is longer than it says");
   *body_left_ -= bytes.size();

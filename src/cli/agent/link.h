@@ -6,20 +6,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "cli/agent/dialer.h"
+#include "net/http_parser.h"
 #include "net/socket_watch.h"
 
 namespace kvorum::cli::agent {
-
-struct ReplyHead {
-  int status = 0;
-  size_t body_bytes = 0;
-  // Without those that describe the connection.
-  std::vector<std::pair<std::string, std::string>> headers{};
-};
 
 class Link : public std::enable_shared_from_this<Link> {
  public:
@@ -27,7 +19,7 @@ class Link : public std::enable_shared_from_this<Link> {
   class Reader {
    public:
     virtual ~Reader() = default;
-    virtual void on_head(ReplyHead head) = 0;
+    virtual void on_head(net::HttpReplyHead head) = 0;
     virtual void on_body(std::string_view bytes) = 0;
     // The last call.
     virtual void on_end(const Status& status) = 0;
