@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/split.h"
 #include "config/options.h"
 #include "config/printed_config.h"
 
@@ -36,14 +37,13 @@ std::string as_comment(std::string_view text, const std::string& indent) {
   std::string out;
   std::string line(start);
   while (!text.empty()) {
-    size_t end = std::min(text.find(' '), text.size());
-    if (line.size() > start.size() && line.size() + 1 + end > kColumnsMax) {
+    const std::string_view word = take_until(text, ' ');
+    if (line.size() > start.size() && line.size() + 1 + word.size() > kColumnsMax) {
       out += line + "\n";
       line = start;
     }
     line += " ";
-    line += text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    line += word;
   }
   return out + line + "\n";
 }

@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/split.h"
 #include "config/load.h"
 
 namespace kvorum::config {
@@ -16,16 +17,6 @@ namespace kvorum::config {
 namespace {
 
 using Lines = std::vector<std::string>;
-
-Lines split_lines(std::string_view text) {
-  Lines lines;
-  while (!text.empty()) {
-    size_t end = std::min(text.find('\n'), text.size());
-    lines.emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return lines;
-}
 
 size_t indent_of(std::string_view line) {
   return std::min(line.find_first_not_of(' '), line.size());
@@ -122,7 +113,7 @@ Section find_section(const Lines& lines, std::string_view path, std::string_view
     }
     if (at == section.end) return section;
     section = contents(lines, at + 1, section.end, section.indent);
-    missing.remove_prefix(std::min(name.size() + 1, missing.size()));
+    take_until(missing, '.');
   }
   return section;
 }
@@ -149,10 +140,8 @@ void insert(Lines& lines, const Option& option, const std::string& text) {
   }
   Lines added;
   while (!missing.empty()) {
-    std::string_view name = missing.substr(0, missing.find('.'));
-    added.push_back(fmt::format("{}{}:", indent, name));
+    added.push_back(fmt::format("{}{}:", indent, take_until(missing, '.')));
     indent += "  ";
-    missing.remove_prefix(std::min(name.size() + 1, missing.size()));
   }
   added.push_back(fmt::format("{}{}: {}", indent, option.name(), text));
   lines.insert(lines.begin() + static_cast<std::ptrdiff_t>(at), added.begin(), added.end());
@@ -180,7 +169,8 @@ Result<std::string> edit_yaml(std::string_view text, std::string_view file_name,
                               std::span<const Option* const> changed, const Config& config) {
   auto before = load_yaml(text, file_name);
   if (!before) return fail("{}", before.error().front());
-  Lines lines = split_lines(text);
+  Lines lines = split<std::string>(text, '\n', EmptyParts::kKeep);
+  if (lines.back().empty()) lines.pop_back();
   std::vector<const Option*> absent;
   for (const Option* option : changed) {
     const std::string value = option->value.file_text(config);

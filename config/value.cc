@@ -8,6 +8,7 @@
 
 #include "base/letter_case.h"
 #include "base/plain_name.h"
+#include "base/split.h"
 #include "config/text.h"
 
 namespace kvorum::config {
@@ -15,7 +16,6 @@ namespace kvorum::config {
 namespace {
 
 constexpr std::string_view kNotAnInteger = "argument couldn't be parsed into an integer";
-constexpr std::string_view kWhitespace = " \t\r\n,";
 
 struct Unit {
   std::string_view name;
@@ -98,15 +98,7 @@ std::string quote(std::string_view text) {
 }
 
 std::vector<std::string> split_words(std::string_view text) {
-  std::vector<std::string> words;
-  while (true) {
-    size_t begin = text.find_first_not_of(kWhitespace);
-    if (begin == std::string_view::npos) return words;
-    text.remove_prefix(begin);
-    size_t end = std::min(text.find_first_of(kWhitespace), text.size());
-    words.emplace_back(text.substr(0, end));
-    text.remove_prefix(end);
-  }
+  return split<std::string>(text, " \t\r\n,");
 }
 
 namespace detail {

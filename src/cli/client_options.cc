@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "base/file_text.h"
+#include "base/split.h"
 #include "cli/subcommands.h"
 #include "config/read_file.h"
 
@@ -12,14 +13,12 @@ namespace {
 
 Result<std::vector<net::Address>> parse_nodes(std::string_view list) {
   std::vector<net::Address> nodes;
-  while (true) {
-    const size_t comma = list.find(',');
-    auto address = net::parse_address(list.substr(0, comma));
+  for (std::string_view node : split(list, ',', EmptyParts::kKeep)) {
+    auto address = net::parse_address(node);
     if (!address) return fail("--nodes: {}", address.error().message);
     nodes.push_back(std::move(*address));
-    if (comma == std::string_view::npos) return nodes;
-    list.remove_prefix(comma + 1);
   }
+  return nodes;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <numeric>
 #include <vector>
 
+#include "base/file_text.h"
 #include "replica/slow_note.h"
 
 namespace kvorum::server {
@@ -30,11 +31,6 @@ std::string age(uint64_t seconds) {
   return fmt::format("{}d", seconds / 86400);
 }
 
-std::string without_trailing_blanks(std::string line) {
-  line.erase(line.find_last_not_of(' ') + 1);
-  return line + "\n";
-}
-
 // Each column is a bar whose top is one of three characters, so a row shows three heights.
 std::string bars(const std::deque<Latency::Sample>& samples, Range range) {
   constexpr std::string_view kTops = "_o#";
@@ -53,7 +49,7 @@ std::string bars(const std::deque<Latency::Sample>& samples, Range range) {
       if (row < top) line.push_back('|');
       if (row > top) line.push_back(' ');
     }
-    text += without_trailing_blanks(std::move(line));
+    text.append(without_trailing_blanks(line)).append("\n");
   }
   return text;
 }
@@ -69,7 +65,7 @@ std::string ages(const std::deque<Latency::Sample>& samples, uint64_t now_unix_s
   for (size_t row = 0; row < rows; ++row) {
     std::string line;
     for (const std::string& label : labels) line.push_back(row < label.size() ? label[row] : ' ');
-    text += without_trailing_blanks(std::move(line));
+    text.append(without_trailing_blanks(line)).append("\n");
   }
   return text;
 }

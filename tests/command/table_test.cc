@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/feature_level.h"
+#include "base/split.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
 #include "command_fixture.h"
@@ -134,7 +135,7 @@ TEST(Table, EveryRowIsComplete) {
     EXPECT_EQ((row.flags & kFlagWrite) != 0, write) << row.name;
     const Views categories = categories_of(row);
     EXPECT_EQ(std::ranges::count(categories, "@write"), write ? 1 : 0) << row.name;
-    for (std::string_view named : split_words(row.categories)) {
+    for (std::string_view named : split(row.categories, ' ')) {
       EXPECT_EQ(std::ranges::count(categories, named), 1) << row.name << " is in " << named;
     }
     const bool has_keys = row.keys.first != 0 || row.key_count_at != 0 || !row.key_keyword.empty();

@@ -2,9 +2,9 @@
 //
 //   line = url " " body | key " " value | "? " filter
 #include "base/check.h"
+#include "base/split.h"
 #include "frontend/consul/registry/filter.h"
 #include "frontend/consul/registry/renderer.h"
-#include "frontend/http/request_text.h"
 #include "tests/consul/offline_registry.h"
 
 namespace kvorum::consul::registry {
@@ -32,8 +32,8 @@ void render_all(const OfflineRegistry& registry, std::string_view expression) {
 void run_lines(std::string_view input) {
   OfflineRegistry registry;
   for (int count = 0; count < 16 && !input.empty(); ++count) {
-    std::string_view rest = http::take_until(input, '\n');
-    const std::string first(http::take_until(rest, ' '));
+    std::string_view rest = take_until(input, '\n');
+    const std::string first(take_until(rest, ' '));
     if (const auto duration = parse_duration(rest)) CHECK(duration->count() >= 0);
     if (!first.starts_with("/v1/")) {
       registry.set(first, std::string(rest));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/split.h"
 #include "frontend/dns/responder.h"
 
 namespace kvorum::dns {
@@ -18,12 +19,6 @@ Settings fuzzed_settings() {
   config.dns.rate_limit = 0;
   config.consul.port = 8500;
   return Settings::from(config).value();
-}
-
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(part.size() + 1, text.size()));
-  return part;
 }
 
 Change change_of(const std::string& key, std::string_view message) {

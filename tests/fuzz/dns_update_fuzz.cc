@@ -7,18 +7,13 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/split.h"
 #include "frontend/dns/updates/update_values.h"
 
 namespace kvorum::dns {
 namespace {
 
 using Strings = std::map<std::string, std::string>;
-
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(part.size() + 1, text.size()));
-  return part;
-}
 
 bool load(const Strings& keys, UpdateValues& values) {
   return std::ranges::all_of(keys, [&](const auto& row) {

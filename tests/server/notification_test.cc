@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "command/introspection/key_specs.h"
+#include "base/split.h"
 #include "node_harness.h"
 #include "server/session/subscription.h"
 #include "tests/base/sanitized.h"
@@ -136,7 +136,7 @@ class Listener {
   }
   TestClient& client() { return client_; }
   resp::Value run(std::string_view line) {
-    const std::vector<std::string_view> words = command::split_words(line);
+    const std::vector<std::string_view> words = split(line, ' ');
     client_.send_args(TestClient::Args(words));
     return client_.receive();
   }

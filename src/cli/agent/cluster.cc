@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "frontend/consul/logins.h"
-#include "frontend/http/request_text.h"
 #include "net/base64.h"
 
 namespace kvorum::cli::agent {

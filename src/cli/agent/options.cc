@@ -3,9 +3,9 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/split.h"
 #include "cli/agent/file_definitions.h"
 #include "client/instance.h"
-#include "frontend/http/request_text.h"
 
 namespace kvorum::cli::agent {
 
@@ -19,7 +19,7 @@ Status read_addresses(std::string_view flag, std::string_view list, bool allows_
   addresses.clear();
   if (list == "off") return ok();
   while (!list.empty()) {
-    const Result<net::Address> address = net::parse_address(http::take_until(list, ','));
+    const Result<net::Address> address = net::parse_address(take_until(list, ','));
     if (!address) return fail("{}: {}", flag, address.error().message);
     if (address->is_unix() && !allows_unix) return fail("{}: write it as host:port", flag);
     addresses.push_back(*address);

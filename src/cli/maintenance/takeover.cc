@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <map>
-#include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
 
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "cli/client_options.h"
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/subcommands.h"
@@ -198,8 +198,7 @@ Result<client::Request> preview_request(const std::vector<std::string>& lists) {
   client::Request request{"RAFT", "TAKEOVER"};
   if (!lists.empty()) request.emplace_back("GIVEUP");
   for (const std::string& list : lists) {
-    std::istringstream ids(list + ",");
-    for (std::string id; std::getline(ids, id, ',');) {
+    for (const std::string& id : split<std::string>(list, ',', EmptyParts::kKeep)) {
       if (parse_number<uint64_t>(id).value_or(0) == 0) {
         return fail("--give-up needs ids of members, as the preview shows them, not '{}'", id);
       }

@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <csignal>
 #include <set>
-#include <sstream>
 
 #include "base/check.h"
+#include "base/split.h"
 #include "cli/subcommands.h"
 #include "net/machine.h"
 
@@ -35,8 +35,7 @@ Millis removal_timeout(const RegisterOptions& options) {
 
 std::string cluster_identity(const ClientOptions& options) {
   std::set<std::string> nodes;
-  std::istringstream list(options.nodes);
-  for (std::string node; std::getline(list, node, ',');) nodes.insert(node);
+  for (std::string_view node : split(options.nodes, ',')) nodes.emplace(node);
   return fmt::format("{}/{}", fmt::join(nodes, ","), options.db);
 }
 

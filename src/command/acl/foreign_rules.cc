@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/letter_case.h"
-#include "command/introspection/key_specs.h"
+#include "base/split.h"
 #include "command/parse.h"
 
 namespace kvorum::command::acl {
@@ -32,7 +32,7 @@ Rules without_foreign(const Rules& rules) {
   Rules kept;
   for (const std::string& rule : rules) {
     if (rule.starts_with('(')) {
-      const auto words = split_words(std::string_view(rule).substr(1, rule.size() - 2));
+      const auto words = split(std::string_view(rule).substr(1, rule.size() - 2), ' ');
       const Rules inner = without_foreign({words.begin(), words.end()});
       kept.push_back(fmt::format("({})", fmt::join(inner, " ")));
     } else if (!names_foreign_command(lower_case(rule))) {

@@ -4,9 +4,9 @@
 
 #include "base/letter_case.h"
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "command/acl/user.h"
 #include "command/introspection/categories.h"
-#include "command/introspection/key_specs.h"
 #include "command/parse.h"
 
 namespace kvorum::command::acl {
@@ -142,7 +142,7 @@ Fault change_selector(Selector& selector, std::string_view rule, const CommandTa
 
 Fault add_selector(User& user, std::string_view rules, const CommandTable* known) {
   Selector& selector = user.selectors.emplace_back();
-  for (std::string_view rule : split_words(rules)) {
+  for (std::string_view rule : split(rules, ' ')) {
     if (const Fault fault = change_selector(selector, rule, known); !fault.empty()) return fault;
   }
   return {};
@@ -232,7 +232,7 @@ Result<User> changed_by(User user, const Rules& rules, const CommandTable* known
 bool names_databases(std::string_view rule) {
   const bool is_selector = rule.starts_with('(') && rule.ends_with(')');
   const std::string words = lower_case(is_selector ? rule.substr(1, rule.size() - 2) : rule);
-  return std::ranges::any_of(split_words(words), is_database_rule);
+  return std::ranges::any_of(split(words, ' '), is_database_rule);
 }
 
 Rules without_passwords(Rules rules) {

@@ -9,8 +9,8 @@
 #include "base/bytes.h"
 #include "base/file_text.h"
 #include "base/letter_case.h"
+#include "base/split.h"
 #include "command/acl/foreign_rules.h"
-#include "command/introspection/key_specs.h"
 
 namespace kvorum::command::acl {
 namespace {
@@ -127,7 +127,7 @@ Rules User::rules() const {
   Rules rules = flags();
   for (const std::string& hash : password_hashes) rules.push_back("#" + hash);
   const std::string first = text_of(selectors.front());
-  for (std::string_view rule : split_words(first)) rules.emplace_back(rule);
+  for (std::string_view rule : split(first, ' ')) rules.emplace_back(rule);
   for (size_t i = 1; i < selectors.size(); ++i)
     rules.push_back(fmt::format("({})", text_of(selectors[i])));
   return rules;
@@ -170,11 +170,7 @@ Result<std::vector<User>> parse_users(std::string_view lines, const CommandTable
   std::vector<User> users;
   std::set<std::string, std::less<>> names;
   for (size_t number = 1; !lines.empty(); ++number) {
-    std::string line(lines.substr(0, lines.find('\n')));
-    lines.remove_prefix(std::min(lines.size(), line.size() + 1));
-    std::ranges::replace_if(
-        line, [](char c) { return c == '\t' || c == '\r'; }, ' ');
-    const std::vector<std::string_view> words = split_words(line);
+    const std::vector<std::string_view> words = split(take_line(lines), " \t\r");
     if (words.empty() || words[0].starts_with('#')) continue;
     Result<User> user = parse_user_line(words, known);
     if (!user) return fail("{}: {}", number, user.error().message.substr(sizeof("ERR")));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/glob.h"
+#include "base/split.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
 #include "command/parse.h"
@@ -93,7 +94,7 @@ void write_key_specs(const CommandSpec& spec, ReplyWriter& reply) {
   for (const KeySpec& key : specs) {
     reply.map(3);
     reply.bulk("flags");
-    write_words(split_words(key.flags), reply);
+    write_words(split(key.flags, ' '), reply);
     reply.bulk("begin_search");
     write_begin_search(key, reply);
     reply.bulk("find_keys");
@@ -111,7 +112,7 @@ void write_info(const CommandTable& table, const CommandSpec& spec, ReplyWriter&
   reply.integer(spec.keys.last);
   reply.integer(spec.keys.first == 0 ? 0 : spec.keys.step);
   write_words(categories_of(spec), reply);
-  const std::vector<std::string_view> tips = split_words(spec.tips);
+  const std::vector<std::string_view> tips = split(spec.tips, ' ');
   reply.set(tips.size());
   for (std::string_view tip : tips) reply.bulk(tip);
   write_key_specs(spec, reply);
@@ -208,7 +209,7 @@ void command_getkeysandflags(const CommandTable& table, Args args, ReplyWriter& 
   for (const auto& [key, flags] : flagged_keys_of(*spec, call)) {
     reply.array(2);
     reply.bulk(key);
-    write_words(split_words(flags), reply);
+    write_words(split(flags, ' '), reply);
   }
 }
 

@@ -3,22 +3,13 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/split.h"
 #include "command/parse.h"
 #include "command/table.h"
 
 namespace kvorum::command {
 
 namespace {
-
-std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (!text.empty()) {
-    const size_t size = std::min(text.find(separator), text.size());
-    if (size > 0) parts.push_back(text.substr(0, size));
-    text.remove_prefix(std::min(size + 1, text.size()));
-  }
-  return parts;
-}
 
 // For rows that do not say how they use their keys.
 std::string_view default_flags(const CommandSpec& spec) {
@@ -49,10 +40,6 @@ std::string_view variable_flags(const CommandSpec& spec, Args args) {
 }
 
 }  // namespace
-
-std::vector<std::string_view> split_words(std::string_view text) {
-  return split(text, ' ');
-}
 
 std::vector<KeySpec> key_specs_of(const CommandSpec& spec) {
   std::vector<KeySpec> specs;

@@ -8,9 +8,6 @@
 
 namespace kvorum::command {
 
-// Splits a text at spaces.
-std::vector<std::string_view> split_words(std::string_view text);
-
 struct KeySpec {
   std::string_view flags;  // "RW access update"
   int first = 0;

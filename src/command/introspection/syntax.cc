@@ -65,7 +65,7 @@ bool is_token(std::string_view word) {
          std::ranges::any_of(word, [](unsigned char c) { return std::isupper(c) != 0; });
 }
 
-std::vector<std::string_view> split(std::string_view syntax) {
+std::vector<std::string_view> tokens_of(std::string_view syntax) {
   std::vector<std::string_view> words;
   constexpr std::string_view kBlank = " ";
   constexpr std::string_view kMarks = "[]<>|";
@@ -190,7 +190,7 @@ std::string_view argument_type_name(ArgumentType type) {
 }
 
 std::vector<Argument> parse_syntax(std::string_view syntax) {
-  const std::vector<std::string_view> words = split(syntax);
+  const std::vector<std::string_view> words = tokens_of(syntax);
   return SyntaxParser(words).sequence();
 }
 

@@ -6,9 +6,11 @@
 #include <cmath>
 #include <utility>
 
+#include "base/file_text.h"
 #include "base/letter_case.h"
 #include "base/parse_number.h"
 #include "base/percent_escapes.h"
+#include "base/split.h"
 #include "frontend/http/request_text.h"
 
 namespace kvorum::consul {
@@ -24,12 +26,12 @@ Token token_of(const net::HttpRequest& http, std::string_view parameter) {
     if (const auto basic = http::parse_basic(authorization)) {
       return {basic->user, basic->password, true};
     }
-    if (lower_case(http::take_until(authorization, ' ')) == "bearer") {
-      text = http::trimmed(authorization);
+    if (lower_case(take_until(authorization, ' ')) == "bearer") {
+      text = without_blanks(authorization);
     }
   }
   Token token{.given = !text.empty()};
-  if (text.find(':') != std::string_view::npos) token.user = http::take_until(text, ':');
+  if (text.find(':') != std::string_view::npos) token.user = take_until(text, ':');
   token.password = text;
   return token;
 }
@@ -126,8 +128,8 @@ Result<Request> Request::parse(net::HttpRequest http) {
   if (!path) return bad_escape();
   request.path = std::move(*path);
   for (std::string_view query = http.query; !query.empty();) {
-    std::string_view pair = http::take_until(query, '&');
-    auto name = http::decode_escapes(http::take_until(pair, '='));
+    std::string_view pair = take_until(query, '&');
+    auto name = http::decode_escapes(take_until(pair, '='));
     auto value = http::decode_escapes(pair);
     if (!name || !value) return bad_escape();
     request.parameters.emplace(std::move(*name), std::move(*value));

@@ -4,6 +4,7 @@
 
 #include "base/parse_number.h"
 #include "base/percent_escapes.h"
+#include "base/split.h"
 #include "frontend/dns/consul/consul_lookup.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/record_data.h"
@@ -62,8 +63,7 @@ std::string ConsulDnsOptions::encode() const {
 Result<ConsulDnsOptions> ConsulDnsOptions::decode(std::string_view line) {
   ConsulDnsOptions options;
   while (!line.empty()) {
-    const std::string_view pair = line.substr(0, line.find('&'));
-    line.remove_prefix(std::min(pair.size() + 1, line.size()));
+    const std::string_view pair = take_until(line, '&');
     const size_t mark = pair.find('=');
     const auto name = strictly_percent_decoded(pair.substr(0, mark));
     const auto value = strictly_percent_decoded(pair.substr(mark + 1));

@@ -6,6 +6,7 @@
 
 #include "base/file_text.h"
 #include "base/parse_number.h"
+#include "base/split.h"
 
 namespace kvorum::dns {
 
@@ -13,13 +14,6 @@ namespace {
 
 constexpr uint32_t kGeneratedEntriesMax = 1 << 24;
 constexpr size_t kGeneratedBytesMax = 64 << 10;
-
-// Removes the text up to one of these bytes, and that byte.
-std::string_view take_until(std::string_view& text, std::string_view ends) {
-  const std::string_view taken = text.substr(0, text.find_first_of(ends));
-  text.remove_prefix(std::min(taken.size() + 1, text.size()));
-  return taken;
-}
 
 // The hexadecimal digits as labels, the lowest first. The dots count for the width.
 std::string nibbles_of(int64_t number, size_t width, std::string_view digits) {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/letter_case.h"
-#include "frontend/http/request_text.h"
+#include "base/split.h"
 
 namespace kvorum::http {
 

@@ -3,16 +3,17 @@
 #include <algorithm>
 
 #include "base/event_id.h"
-#include "frontend/http/request_text.h"
+#include "base/file_text.h"
+#include "base/split.h"
 
 namespace kvorum::http {
 
 std::optional<EntityTags> EntityTags::parse(std::string_view header) {
   EntityTags tags;
-  tags.any = trimmed(header) == "*";
+  tags.any = without_blanks(header) == "*";
   if (tags.any) return tags;
   do {
-    std::string_view tag = trimmed(take_until(header, ','));
+    std::string_view tag = without_blanks(take_until(header, ','));
     const bool is_weak = tag.starts_with("W/");
     if (is_weak) tag.remove_prefix(2);
     const bool quoted = tag.size() >= 2 && tag.starts_with('"') && tag.ends_with('"');

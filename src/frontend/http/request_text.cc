@@ -8,6 +8,7 @@
 
 #include "base/letter_case.h"
 #include "base/percent_escapes.h"
+#include "base/split.h"
 #include "net/base64.h"
 
 namespace kvorum::http {
@@ -68,18 +69,6 @@ std::optional<std::string> path_argument(std::string_view path) {
   const size_t slash = path.find('/', 1);
   if (slash == std::string_view::npos || slash + 1 == path.size()) return std::nullopt;
   return strictly_percent_decoded(path.substr(slash + 1));
-}
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(kSpace)));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
-
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view first = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), first.size() + 1));
-  return first;
 }
 
 }  // namespace kvorum::http

@@ -29,8 +29,4 @@ std::optional<std::string> path_argument(std::string_view path);
 // For a name or a value of a query.
 std::optional<std::string> decode_escapes(std::string_view text);
 
-std::string_view trimmed(std::string_view text);
-// Removes and returns the text before the first separator, or all of it. Drops the separator.
-std::string_view take_until(std::string_view& text, char separator);
-
 }  // namespace kvorum::http

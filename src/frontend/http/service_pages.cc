@@ -6,6 +6,7 @@
 
 #include "base/letter_case.h"
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "client/event.h"
 #include "frontend/http/node_calls.h"
 #include "frontend/http/registry_scan.h"

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "raft/configuration.h"
 
 namespace kvorum::replica {
@@ -72,16 +73,6 @@ std::string why_learner(const raft::CoreStatus& leader, raft::NodeId id) {
       "{} voters are no more available than {}: it becomes one together with the next learner that "
       "is ready, or now with RAFT PROMOTE {}",
       voters + 1, voters, id);
-}
-
-std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const size_t end = text.find(separator);
-    parts.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) return parts;
-    text.remove_prefix(end + 1);
-  }
 }
 
 }  // namespace
@@ -264,7 +255,7 @@ std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevel
 MemberFacts facts_about(raft::NodeId member, std::string_view report) {
   MemberFacts facts;
   for (std::string_view line : split(report, '\n')) {
-    const std::vector<std::string_view> words = split(line, '\t');
+    const std::vector<std::string_view> words = split(line, '\t', EmptyParts::kKeep);
     if (parse_number<uint64_t>(words[0]) != member.value()) continue;
     for (size_t i = 1; i + 1 < words.size(); i += 2) facts.emplace_back(words[i], words[i + 1]);
     return facts;

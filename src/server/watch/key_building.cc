@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "resp/quoting.h"
 #include "resp/real_text.h"
 #include "state/collection/hash.h"
@@ -19,15 +20,8 @@ namespace {
 
 namespace kinds = command::events;
 
-// Removes the first word of an event's value, and the space after it.
-std::string_view take_first_word(std::string_view& value) {
-  const std::string_view word = value.substr(0, value.find(' '));
-  value.remove_prefix(std::min(value.size(), word.size() + 1));
-  return word;
-}
-
 uint64_t take_index(std::string_view& value) {
-  return parse_number<uint64_t>(take_first_word(value)).value_or(0);
+  return parse_number<uint64_t>(take_until(value, ' ')).value_or(0);
 }
 
 }  // namespace
@@ -160,7 +154,7 @@ bool KeyBuilding::follow(const command::HistoryEvent& event) {
   if (kind.notify == command::NotifyClass::kList) return follow_list(kind.number, value);
   if (kind.number != kinds::kXAdd.number) return true;
   // XSETID allows ids again that a slice has already passed.
-  return command::parse_stream_id(take_first_word(value)) <= entry_;
+  return command::parse_stream_id(take_until(value, ' ')) <= entry_;
 }
 
 bool KeyBuilding::follow_list(uint8_t kind, std::string_view value) {

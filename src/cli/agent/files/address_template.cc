@@ -18,7 +18,7 @@
 #include "base/file_text.h"
 #include "base/letter_case.h"
 #include "base/parse_number.h"
-#include "cli/agent/files/words.h"
+#include "base/split.h"
 #include "config/read_file.h"
 #include "net/address.h"
 #include "net/fd.h"
@@ -86,7 +86,7 @@ Result<net::IpNetwork> network_of(std::string_view text) {
 // As in Consul, a network must contain the whole subnet of an address.
 Result<Filter> in_networks(std::string_view list) {
   std::vector<std::pair<net::IpNetwork, unsigned>> networks;
-  for (const std::string& text : split_at(list, "|")) {
+  for (const std::string& text : split<std::string>(list, "|")) {
     const Result<net::IpNetwork> network = network_of(text);
     if (!network) return tl::unexpected(network.error());
     const unsigned all_bits = text.find(':') == text.npos ? 32 : 128;
@@ -109,7 +109,7 @@ Result<Filter> in_rfcs(std::string_view list) {
       {"6598", "100.64.0.0/10"},
       {"6890", fmt::format("{}|{}", kNotForwardable, kForwardableSpecial)}};
   std::string networks;
-  for (const std::string& number : split_at(list, "|")) {
+  for (const std::string& number : split<std::string>(list, "|")) {
     if (!known.contains(number)) return fail("RFC {} is not supported", number);
     networks += known.at(number) + '|';
   }
@@ -130,7 +130,7 @@ Result<Filter> has_flags(std::string_view list) {
   if (list == "default-route") return &InterfaceAddress::has_default_route;
   unsigned wanted = 0;
   std::vector<std::pair<Filter, bool>> tests;
-  for (const std::string& name : split_at(lower_case(list), "|")) {
+  for (const std::string& name : split<std::string>(lower_case(list), "|")) {
     if (bits.contains(name)) {
       wanted |= bits.at(name);
     } else if (const auto found = properties.find(name); found != properties.end()) {
@@ -176,7 +176,7 @@ Result<Filter> filter_of(const std::string& selector, const std::string& value) 
     return [bits](const InterfaceAddress& each) { return each.prefix_bits == *bits; };
   }
   if (selector != "type") return fail("the selector {} is not supported", selector);
-  return [types = split_at(lower_case(value), "|")](const InterfaceAddress& each) {
+  return [types = split<std::string>(lower_case(value), "|")](const InterfaceAddress& each) {
     return std::ranges::any_of(types, [&](const std::string& type) {
       return type == "ip" || type == (is_ipv6(each) ? "ipv6" : "ipv4");
     });
@@ -198,7 +198,7 @@ Result<std::string> sort_key(std::string_view key, const InterfaceAddress& each)
 }
 
 Status sort_by(const std::string& list, Interfaces& chosen) {
-  std::vector<std::string> keys = split_at(lower_case(list), ", ");
+  std::vector<std::string> keys = split<std::string>(lower_case(list), ", ");
   std::ranges::reverse(keys);
   for (std::string_view key : keys) {
     const bool descends = key.starts_with('-');
@@ -313,7 +313,7 @@ std::string interface_of_default_route() {
   const std::string table = config::read_file("/proc/self/net/route").value_or("");
   for (std::string_view rest = table; !rest.empty();) {
     // The kernel lists the route with the lowest metric first.
-    const std::vector<std::string> columns = split_at(take_line(rest), kBlanks);
+    const std::vector<std::string> columns = split<std::string>(take_line(rest), kBlanks);
     if (columns.size() > 7 && columns[1] == "00000000" && columns[7] == "00000000") {
       return columns[0];
     }

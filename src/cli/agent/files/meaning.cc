@@ -6,6 +6,7 @@
 
 #include "base/file_text.h"
 #include "base/letter_case.h"
+#include "base/split.h"
 #include "cli/agent/files/words.h"
 #include "client/instance.h"
 #include "frontend/consul/request.h"
@@ -72,7 +73,7 @@ class Meaning {
   }
 
   std::vector<std::string> words_in(std::string_view names, const std::string& text) {
-    if (text.find("{{") == text.npos) return split_at(text, kBlanks);
+    if (text.find("{{") == text.npos) return split<std::string>(text, kBlanks);
     const Result<std::string> expanded = interfaces_().and_then(
         [&](const Interfaces& all) { return expand_address_template(text, all); });
     if (!expanded) {
@@ -82,7 +83,7 @@ class Meaning {
     } else if (without_blanks(*expanded).empty()) {
       reject(names, "has a template that finds no address on this machine; write the address");
     }
-    return split_at(expanded.value_or(""), kBlanks);
+    return split<std::string>(expanded.value_or(""), kBlanks);
   }
 
   std::vector<std::string> addresses_in(std::string_view names, bool allows_paths) {

@@ -1,6 +1,7 @@
 #include "cli/agent/files/merged.h"
 
 #include "base/letter_case.h"
+#include "base/split.h"
 #include "cli/agent/files/shapes.h"
 #include "cli/agent/files/words.h"
 
@@ -117,7 +118,7 @@ Status Merged::add_section(const std::string& file, const std::string& prefix, c
 }
 
 const Merged::Setting& Merged::find(std::string_view names) const {
-  for (const std::string& name : split_at(names, " ")) {
+  for (const std::string& name : split<std::string>(names, " ")) {
     const auto found = settings_.find(name);
     if (found == settings_.end()) continue;
     const auto* text = found->second.value.get_ptr<const std::string*>();

@@ -3,6 +3,7 @@
 #include <span>
 
 #include "base/letter_case.h"
+#include "base/split.h"
 #include "cli/agent/files/shapes.h"
 #include "cli/agent/files/words.h"
 
@@ -85,7 +86,7 @@ class Registrations {
             fmt::format("{}: {}.{} is ignored: kvorum has no such field", file_, path, key));
         continue;
       }
-      const std::vector<std::string> names = split_at(group->names, " ");
+      const std::vector<std::string> names = split<std::string>(group->names, " ");
       Result<Json> field = shaped(fmt::format("{}.{}", path, key), value, group->shape);
       if (field) body[*std::ranges::find(names, bare, lower_case)] = std::move(*field);
       if (!field) reject(field.error());

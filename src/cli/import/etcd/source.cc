@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "base/split.h"
 #include "cli/import/etcd/live_source.h"
 #include "cli/import/etcd/snapshot.h"
 #include "net/fd.h"
@@ -58,26 +59,20 @@ Result<std::unique_ptr<Source>> open_snapshot(const net::Fd& fd, const std::stri
   return std::make_unique<SnapshotSource>(std::move(mapping), std::move(*snapshot));
 }
 
-// Removes the text up to and including the separator, and returns what came before it.
-std::string take_before(std::string_view& text, std::string_view separator) {
-  std::string part(text.substr(0, text.find(separator)));
-  text.remove_prefix(std::min(text.size(), part.size() + separator.size()));
-  return part;
-}
-
 Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::string& prefix,
                                              const SourceOptions& options) {
-  const std::string scheme = take_before(url, "://");
+  const std::string_view scheme = url.substr(0, url.find("://"));
   if (scheme != "etcd" && scheme != "etcds") {
     return fail("cannot import from {}://; use redis://, rediss://, etcd:// or etcds://", scheme);
   }
+  url.remove_prefix(std::min(scheme.size() + 3, url.size()));
   if (url.ends_with('/')) url.remove_suffix(1);
   if (url.empty() || url.find_first_of("/?") != std::string_view::npos) {
     return fail("the URL is malformed; write etcd://host:port[,host:port][?prefix=text]");
   }
   std::vector<net::Address> members;
   while (!url.empty()) {
-    const auto member = net::parse_address(take_before(url, ","));
+    const auto member = net::parse_address(take_until(url, ','));
     if (!member) return tl::unexpected(member.error());
     members.push_back(*member);
   }
@@ -90,10 +85,11 @@ Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::st
 }  // namespace etcd
 
 Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
-  std::string_view rest = options.location;
-  const std::string place = etcd::take_before(rest, "?prefix=");
-  const std::string prefix(rest);
-  return etcd::open_cluster(place, prefix, options);
+  constexpr std::string_view kMark = "?prefix=";
+  const std::string& url = options.location;
+  const size_t mark = url.find(kMark);
+  const std::string prefix = mark == std::string::npos ? "" : url.substr(mark + kMark.size());
+  return etcd::open_cluster(url.substr(0, mark), prefix, options);
 }
 
 Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& file, const std::string& name,

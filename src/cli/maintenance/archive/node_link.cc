@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/split.h"
 #include "replica/archive_record.h"
 
 namespace kvorum::maintenance::archive {
@@ -31,14 +32,12 @@ std::optional<cli::Millis> staleness_of(const resp::Value& value) {
 
 Result<std::vector<NodeLink>> NodeLink::to_each(const cli::ClientOptions& options) {
   std::vector<NodeLink> links;
-  for (size_t begin = 0; begin <= options.nodes.size();) {
-    const size_t end = std::min(options.nodes.find(',', begin), options.nodes.size());
+  for (std::string_view node : split(options.nodes, ',', EmptyParts::kKeep)) {
     cli::ClientOptions one = options;
-    one.nodes = options.nodes.substr(begin, end - begin);
+    one.nodes = node;
     Result<client::Remote> remote = one.make_client();
     if (!remote) return tl::unexpected(remote.error());
     links.push_back(NodeLink(one.nodes, std::move(*remote)));
-    begin = end + 1;
   }
   return links;
 }

@@ -4,7 +4,6 @@
 #include "client/change.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/request.h"
-#include "frontend/http/request_text.h"
 #include "net/base64.h"
 
 namespace kvorum::consul {

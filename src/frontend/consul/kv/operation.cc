@@ -5,7 +5,6 @@
 
 #include "base/parse_number.h"
 #include "frontend/consul/json.h"
-#include "frontend/http/request_text.h"
 #include "net/base64.h"
 
 namespace kvorum::consul {

@@ -16,7 +16,6 @@
 #include "frontend/consul/kv/scripts.h"
 #include "frontend/consul/kv/session.h"
 #include "frontend/consul/kv/session_conditions.h"
-#include "frontend/http/request_text.h"
 
 namespace kvorum::consul {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/letter_case.h"
+#include "base/split.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/registry/definitions.h"
 #include "frontend/consul/registry/query.h"
-#include "frontend/http/request_text.h"
 
 namespace kvorum::consul::registry {
 
@@ -83,7 +83,7 @@ class CatalogQuery : public Query {
 
 CatalogQuery::CatalogQuery(const Question& question) : Query(question) {
   for (std::string_view pair : replier_.request().all("node-meta")) {
-    const std::string_view name = http::take_until(pair, ':');
+    const std::string_view name = take_until(pair, ':');
     node_meta_.operands.push_back(Filter::member_is(name, pair));
   }
 }

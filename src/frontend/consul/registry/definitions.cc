@@ -6,7 +6,6 @@
 #include "client/check_address.h"
 #include "client/instance.h"
 #include "frontend/consul/registry/model.h"
-#include "frontend/http/request_text.h"
 
 namespace kvorum::consul::registry {
 
