@@ -1,5 +1,5 @@
 // CheckAddress: the parts of a check's target, split as leniently as Go and so Consul splits them.
-// Any thread.
+// curl_url refuses an empty host, a named port and an @ in a password. Any thread.
 //
 //   target = [scheme "://" [user "@"]] [host | "[" host "]"] [":" port] [("/" | "?" | "#") ...]
 #pragma once

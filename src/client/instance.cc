@@ -66,6 +66,7 @@ Status set_host(Endpoint& endpoint, std::string_view host) {
   return ok();
 }
 
+// Not curl_url, which turns 010.0.0.1 into 8.0.0.1, and refuses jdbc:mysql:// and a bare ::1.
 Result<Endpoint> parse_location(std::string_view text) {
   Endpoint endpoint;
   if (const size_t mark = text.find("://"); mark != std::string_view::npos) {

@@ -64,7 +64,8 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   options.target.add_to(flags);
 }
 
-// Removes them from the URL, which is printed and stored.
+// Removes them from the URL, which is printed and stored. A password may contain @, /, ? and #
+// unescaped. curl_url would refuse it, or take a part of it for the path, which errors show.
 Status take_user_and_password(SourceOptions& source, client::CredentialSources& login) {
   const size_t scheme_end = source.location.find("://");
   const size_t at = source.location.rfind('@', source.location.find("?prefix="));

@@ -1,4 +1,6 @@
 //   location := ("etcd://" | "etcds://") address {"," address} ["?prefix=" bytes]
+//
+// curl_url refuses a list of addresses, and would end the prefix at a #.
 #include "cli/import/etcd/source.h"
 
 #include <sys/mman.h>

@@ -58,6 +58,7 @@ ReplicationState replication_in(const std::string& info, const std::string& host
   return state;
 }
 
+// The host is written as in --nodes. curl_url would accept mistakes such as redis:///name.
 Result<net::Address> address_in(const std::string& url) {
   std::string host = url.substr(url.find("://") + 3);
   // They may contain a password, so the URL is not printed.
