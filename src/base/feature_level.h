@@ -38,9 +38,6 @@ class FeatureLevel {
   // INCRBYFLOAT gives the same result on every processor.
   constexpr bool has_portable_floats() const { return number_ >= 1; }
 
-  // Members prove that they know the peer secret instead of sending it (src/peer/README.md).
-  constexpr bool has_secret_proofs() const { return number_ >= 2; }
-
   // All data types of Redis, and its format for DUMP.
   constexpr bool has_data_types() const { return number_ >= 4; }
   // Databases other than 0.

@@ -79,8 +79,6 @@ struct Ask {
   Ticket ticket = 0;
   std::string address;
   Words words;
-  // The address is a member's, so an old cluster may use version 1 of the peer protocol.
-  bool of_member = false;
 };
 struct Change {
   Ticket ticket = 0;

@@ -53,11 +53,7 @@ void Context::finished(Ticket ticket, const Answer& outcome) {
 }
 
 void Context::ask(std::string address, Words words, Next next) {
-  emit(Ask{expect(std::move(next)), std::move(address), std::move(words), false});
-}
-
-void Context::ask_member(std::string address, Words words, Next next) {
-  emit(Ask{expect(std::move(next)), std::move(address), std::move(words), true});
+  emit(Ask{expect(std::move(next)), std::move(address), std::move(words)});
 }
 
 void Context::ask_all(const std::vector<std::pair<std::string, Words>>& questions,

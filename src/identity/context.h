@@ -39,7 +39,6 @@ class Context {
   Monotonic running_for() const { return facts_.now - started_at_.value_or(facts_.now); }
 
   void ask(std::string address, Words words, Next next);
-  void ask_member(std::string address, Words words, Next next);
   // Asks all at once. The answers are in the order of the questions.
   void ask_all(const std::vector<std::pair<std::string, Words>>& questions,
                std::function<void(const std::vector<Answer>&)> next);

@@ -63,7 +63,7 @@ void Joiner::look() {
 
 // Asks at the address that the cluster has for this node, where usually this process responds.
 void Joiner::check_not_a_copy(const std::string& address) {
-  context_.ask_member(address, {"instance"}, [this, address](const Answer& there) {
+  context_.ask(address, {"instance"}, [this, address](const Answer& there) {
     const raft::NodeId self = context_.self();
     if (!there || *there == instance() || !there->starts_with(fmt::format("{} ", self))) {
       return begin_search();
@@ -83,9 +83,8 @@ void Joiner::search() {
   const std::optional<std::string> next = context_.book.next_address();
   if (!next || !context_.runs()) return end_look();
   const raft::Member& self = context_.options.self;
-  context_.ask_member(*next,
-                      {"meet", context_.cluster(), fmt::format("{}", self.id), self.peer_address},
-                      [this, address = *next](const Answer& answer) { met(address, answer); });
+  context_.ask(*next, {"meet", context_.cluster(), fmt::format("{}", self.id), self.peer_address},
+               [this, address = *next](const Answer& answer) { met(address, answer); });
 }
 
 void Joiner::met(const std::string& address, const Answer& answer) {
@@ -181,7 +180,7 @@ void Joiner::check_own_address() {
   });
   if (!shared) return announce_addresses();
   ++questions_open_;
-  context_.ask_member(address, {"identify"}, [this, address](const Answer& there) {
+  context_.ask(address, {"identify"}, [this, address](const Answer& there) {
     --questions_open_;
     if (there && parse_introduction(*there).node == context_.self()) return announce_addresses();
     if (!warnings_.insert("own address").second) return;

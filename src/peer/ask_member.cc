@@ -115,30 +115,6 @@ class Caller {
   bool silent_ = false;  // the address was tried, and nothing has come back
 };
 
-AskResult ask_once(const std::string& address, const std::string& secret,
-                   const std::vector<std::string>& words, std::chrono::milliseconds timeout,
-                   uint64_t version, const net::TlsContext* tls, bool& met_version_1) {
-  Caller caller(address, timeout);
-  if (const auto connected = caller.connect(tls); !connected) {
-    return caller.failure(connected.error());
-  }
-  DiallerHandshake handshake(secret, version);
-  for (std::string next = handshake.greeting(); !next.empty();) {
-    const auto answer = caller.call(next);
-    if (!answer) return tl::unexpected(answer.error());
-    const HandshakeStep step = handshake.take(*answer);
-    met_version_1 = handshake.met_version_1();
-    if (const auto* refusal = std::get_if<Refusal>(&step)) {
-      return fail("{} refuses: {}", address, refusal->why);
-    }
-    const auto* proof = std::get_if<std::string>(&step);
-    next = proof != nullptr ? *proof : std::string();
-  }
-  const auto answer = caller.call(handshake.question(words));
-  if (!answer) return tl::unexpected(answer.error());
-  return handshake.answer_in(*answer);
-}
-
 }  // namespace
 
 bool is_node_at(const std::string& address, std::chrono::milliseconds timeout) {
@@ -148,11 +124,25 @@ bool is_node_at(const std::string& address, std::chrono::milliseconds timeout) {
 
 AskResult ask_member(const std::string& address, const std::string& secret,
                      const std::vector<std::string>& words, std::chrono::milliseconds timeout,
-                     uint64_t oldest_version, const net::TlsContext* tls) {
-  bool met_version_1 = false;
-  auto answer = ask_once(address, secret, words, timeout, kProtocolVersion, tls, met_version_1);
-  if (!met_version_1 || oldest_version > 1) return answer;
-  return ask_once(address, secret, words, timeout, 1, tls, met_version_1);
+                     const net::TlsContext* tls) {
+  Caller caller(address, timeout);
+  if (const auto connected = caller.connect(tls); !connected) {
+    return caller.failure(connected.error());
+  }
+  DiallerHandshake handshake(secret);
+  for (std::string next = handshake.greeting(); !next.empty();) {
+    const auto answer = caller.call(next);
+    if (!answer) return tl::unexpected(answer.error());
+    const HandshakeStep step = handshake.take(*answer);
+    if (const auto* refusal = std::get_if<Refusal>(&step)) {
+      return fail("{} refuses: {}", address, refusal->why);
+    }
+    const auto* proof = std::get_if<std::string>(&step);
+    next = proof != nullptr ? *proof : std::string();
+  }
+  const auto answer = caller.call(handshake.question(words));
+  if (!answer) return tl::unexpected(answer.error());
+  return handshake.answer_in(*answer);
 }
 
 }  // namespace kvorum::peer

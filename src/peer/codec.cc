@@ -524,12 +524,6 @@ std::string encode_command(const std::vector<std::string>& words) {
   return resp::encode_request(words);
 }
 
-std::string encode_text(std::string_view text) {
-  std::string frame;
-  put_bulk(frame, text);
-  return frame;
-}
-
 std::string one_line(std::string_view text) {
   std::string line(text.substr(0, kErrorBytesMax));
   std::ranges::replace_if(

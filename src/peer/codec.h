@@ -35,8 +35,6 @@ size_t wire_bytes(const Message& message);
 
 // Encodes a command as a frame.
 std::string encode_command(const std::vector<std::string>& words);
-// Encode the answer to a question: a bulk string, or an error line.
-std::string encode_text(std::string_view text);
 std::string encode_error(std::string_view text);
 // Replaces line breaks and limits the length, so that `text` fits into an error line.
 std::string one_line(std::string_view text);

@@ -21,8 +21,8 @@ struct FrameLimits {
   size_t words_max = 0;
 };
 
-//   frame  = "*" count CRLF bulk*              kWords: everything except answers
-//          | bulk                              kText: the answer to a question
+//   frame  = "*" count CRLF bulk*              kWords: everything that is not a line
+//          | bulk                              kText: only other servers send it
 //          | "+" line CRLF | "-" line CRLF     kStatus, kError: an answer in a handshake
 //   bulk   = "$" size CRLF byte*size CRLF
 struct Frame {

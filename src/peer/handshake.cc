@@ -20,8 +20,6 @@ constexpr std::string_view kNoCluster = "-";
 constexpr size_t kGreetingWords = 7;
 constexpr std::string_view kChallenge = "PROVE";
 constexpr std::string_view kProof = "prove";
-// Start of the refusal by members that only support version 1. It must not change.
-constexpr std::string_view kOnlyVersion1 = "this node speaks version 1 of the peer protocol";
 constexpr size_t kQuotedMax = 64;
 
 // In the order of Purpose.
@@ -75,10 +73,6 @@ std::vector<std::string> spellings_of(const std::string& secret) {
   return spellings;
 }
 
-Refusal wrong_secret() {
-  return refused("wrong peer secret: configure the same secret on all nodes");
-}
-
 Refusal no_secret_given(const Access& access) {
   if (access.is_provisional) {
     return refused("this node is starting, and needs the peer secret until it is ready: try again");
@@ -86,17 +80,6 @@ Refusal no_secret_given(const Access& access) {
   return refused(
       "wrong peer secret, because none was given: configure the same secret in raft.secret. If the "
       "members do not have that option, RAFT SECRET shows the secret that they have generated");
-}
-
-std::optional<Refusal> judge_clear_secret(const std::string& given, const std::string& secret) {
-  if (same_secret(given, secret)) return std::nullopt;
-  if (given.empty()) {
-    return refused("this cluster has a peer secret and none was given: configure the same secret");
-  }
-  if (secret.empty()) {
-    return refused("a peer secret was given and this node has none: configure the same secret");
-  }
-  return wrong_secret();
 }
 
 std::optional<Refusal> judge_node(const Greeting& greeting, const Identity& identity) {
@@ -125,11 +108,6 @@ std::optional<Refusal> judge_node(const Greeting& greeting, const Identity& iden
         identity.node, greeting.to));
   }
   return std::nullopt;
-}
-
-HandshakeStep welcome_or(std::optional<Refusal> refusal) {
-  if (refusal) return std::move(*refusal);
-  return Welcome{};
 }
 
 // Everything both sides have said before the dialler gives its proof.
@@ -178,7 +156,7 @@ std::vector<std::string> Greeting::words() const {
           cluster,
           fmt::to_string(from.value()),
           fmt::to_string(to.value()),
-          token};
+          nonce};
 }
 
 Result<Greeting> decode_greeting(const Frame& frame) {
@@ -189,7 +167,7 @@ Result<Greeting> decode_greeting(const Frame& frame) {
     return fail("the greeting has no protocol version");
   }
   // The rest may have another format in other versions.
-  if (greeting.version == 0 || greeting.version > kProtocolVersion) return greeting;
+  if (greeting.version != kProtocolVersion) return greeting;
   uint64_t from = 0;
   uint64_t to = 0;
   if (words.size() != kGreetingWords || !parse_number(words[4], from) ||
@@ -203,7 +181,7 @@ Result<Greeting> decode_greeting(const Frame& frame) {
   greeting.cluster = words[3];
   greeting.from = raft::NodeId(from);
   greeting.to = raft::NodeId(to);
-  greeting.token = words[6];
+  greeting.nonce = words[6];
   if ((greeting.purpose == Purpose::kAsk) != (greeting.from == raft::kNoNode)) {
     return fail("only a question can come from node 0");
   }
@@ -213,15 +191,14 @@ Result<Greeting> decode_greeting(const Frame& frame) {
 // The dialler
 
 DiallerHandshake::DiallerHandshake(const Identity& identity, Purpose purpose, raft::NodeId to,
-                                   uint64_t version, bool with_spare_secret)
+                                   bool with_spare_secret)
     : secret_(with_spare_secret ? identity.access.spare_secret : identity.access.secret),
       has_spare_secret_(!with_spare_secret && !identity.access.spare_secret.empty()),
-      greeting_{version,       purpose, identity.cluster,
-                identity.node, to,      version == 1 ? secret_ : random_nonce()} {}
+      greeting_{kProtocolVersion, purpose, identity.cluster, identity.node, to, random_nonce()} {}
 
-DiallerHandshake::DiallerHandshake(const std::string& secret, uint64_t version)
+DiallerHandshake::DiallerHandshake(const std::string& secret)
     : DiallerHandshake({raft::kNoNode, std::string(kNoCluster), {secret}}, Purpose::kAsk,
-                       raft::kNoNode, version) {}
+                       raft::kNoNode) {}
 
 std::string DiallerHandshake::greeting() const {
   return encode_command(greeting_.words());
@@ -238,7 +215,7 @@ HandshakeStep DiallerHandshake::take_status(const std::string& text) {
   std::string first, magic, version, proof;
   uint64_t node = 0;
   words >> first >> magic;
-  if (greeting_.version > 1 && !proof_ && first == kChallenge) {
+  if (!proof_ && first == kChallenge) {
     const std::string& nonce = magic;
     proof_.emplace(secret_, said(greeting_, nonce));
     return encode_command({std::string(kProof), proof_->of(about_dialler())});
@@ -249,8 +226,7 @@ HandshakeStep DiallerHandshake::take_status(const std::string& text) {
     return Refusal{"ERR", fmt::format("it answered {}, which is not the answer of a kvorum node",
                                       in_quotes(text))};
   }
-  if (greeting_.version > 1 &&
-      !(proof_ && proof_->holds(proof, about_acceptor(raft::NodeId(node))))) {
+  if (!proof_ || !proof_->holds(proof, about_acceptor(raft::NodeId(node)))) {
     return Refusal{
         "ERR",
         "it does not know the peer secret, so it is not a member of this cluster: correct "
@@ -278,13 +254,11 @@ Refusal DiallerHandshake::refusal_in(const Frame& answer) {
       return {"REMOVED", printable(sentence)};
     }
   }
-  met_version_1_ = greeting_.version > 1 && !proof_ && why.starts_with(kOnlyVersion1);
   needs_spare_secret_ = has_spare_secret_ && proof_ && !welcomed_ && is_about_secret(why);
   return {code == "REFUSED" ? "REFUSED" : "ERR", printable(why)};
 }
 
 std::string DiallerHandshake::question(const std::vector<std::string>& words) const {
-  if (!proof_) return encode_command(words);
   std::vector<std::string> proven = words;
   proven.insert(proven.begin(), proof_->of(about_question(words)));
   return encode_command(proven);
@@ -292,12 +266,8 @@ std::string DiallerHandshake::question(const std::vector<std::string>& words) co
 
 Result<std::string> DiallerHandshake::answer_in(const Frame& frame) const {
   const std::vector<std::string>& words = frame.words;
-  // With proofs, an error line only means that the connection ended, because anyone could have sent
-  // it.
-  if (frame.kind == Frame::Kind::kError) {
-    return fail("{}{}", proof_ ? "there is no answer: " : "", words.front());
-  }
-  if (!proof_ && frame.kind == Frame::Kind::kText) return words.front();
+  // An error line only means that the connection ended, because anyone could have sent it.
+  if (frame.kind == Frame::Kind::kError) return fail("there is no answer: {}", words.front());
   if (!proof_ || frame.kind != Frame::Kind::kWords || words.size() != 3 ||
       !proof_->holds(words[2], about_answer(words[0], words[1]))) {
     return fail("the answer is not from a member of this cluster");
@@ -317,27 +287,16 @@ HandshakeStep AcceptorHandshake::greeted(const Frame& frame, const AcceptorConte
   auto greeting = decode_greeting(frame);
   if (!greeting) return Refusal{"ERR", greeting.error().message};
   greeting_ = std::move(*greeting);
-  if (greeting_.version < context.oldest_version || greeting_.version > kProtocolVersion) {
-    // The dialler learns nothing from this, and an old cluster is still recognised.
-    knows_secret_ = greeting_.version == 1 && !judge_access(access, context.same_machine) &&
-                    same_secret(greeting_.token, access.secret);
+  if (greeting_.version != kProtocolVersion) {
     return refused(fmt::format(
         "this node speaks version {} of the peer protocol, not {}: run versions of kvorum that "
         "share one",
         kProtocolVersion, greeting_.version));
   }
   // Protected mode does not apply to a dialler that goes on to prove the spare secret.
-  const bool may_use_spare = greeting_.version > 1 && !access.spare_secret.empty();
+  const bool may_use_spare = !access.spare_secret.empty();
   if (auto refusal = judge_access(access, context.same_machine || may_use_spare)) {
     return std::move(*refusal);
-  }
-  if (greeting_.version == 1) {
-    if (auto refusal = judge_clear_secret(greeting_.token, access.secret)) {
-      return std::move(*refusal);
-    }
-    knows_secret_ = true;
-    is_anonymous_ = access.secret.empty();
-    return welcome_or(judge_node(greeting_, context.identity));
   }
   const std::string nonce = random_nonce();
   for (const std::string& secret :
@@ -362,11 +321,14 @@ HandshakeStep AcceptorHandshake::proven(const Frame& frame, const AcceptorContex
     proof_.emplace(*anonymous_);
   } else {
     const auto used = std::ranges::find_if(candidates_, holds);
-    if (used == candidates_.end()) return wrong_secret();
+    if (used == candidates_.end()) {
+      return refused("wrong peer secret: configure the same secret on all nodes");
+    }
     proof_.emplace(*used);
   }
   knows_secret_ = true;
-  return welcome_or(judge_node(greeting_, context.identity));
+  if (auto refusal = judge_node(greeting_, context.identity)) return std::move(*refusal);
+  return Welcome{};
 }
 
 bool AcceptorHandshake::wants_member_of_other_cluster(const Identity& identity) const {
@@ -375,40 +337,27 @@ bool AcceptorHandshake::wants_member_of_other_cluster(const Identity& identity) 
 }
 
 std::string AcceptorHandshake::welcome(raft::NodeId node) const {
-  const std::string text = fmt::format("OK {} {} {}", kMagic, greeting_.version, node);
-  return status_line(proof_ ? text + ' ' + proof_->of(about_acceptor(node)) : text);
+  return status_line(fmt::format("OK {} {} {} {}", kMagic, kProtocolVersion, node,
+                                 proof_->of(about_acceptor(node))));
 }
 
 std::string AcceptorHandshake::refusal(const Refusal& refusal) const {
   const std::string why = one_line(refusal.why);
-  const bool proves = proof_ && knows_secret_ && refusal.code == "REMOVED";
+  const bool proves = knows_secret_ && refusal.code == "REMOVED";
   return encode_error(proves ? fmt::format("REMOVED {} {}", proof_->of(about_removal(why)), why)
                              : fmt::format("{} {}", refusal.code, why));
 }
 
 bool AcceptorHandshake::check_question(std::vector<std::string>& words) const {
-  if (!proof_) return true;
   const std::string proof = std::move(words.front());
   words.erase(words.begin());
   return !words.empty() && proof_->holds(proof, about_question(words));
 }
 
 std::string AcceptorHandshake::answer(bool ok, const std::string& text) const {
-  if (!proof_) return ok ? encode_text(text) : encode_error(text);
   const std::string said = ok ? text : one_line(text);
   const std::string flag = ok ? "1" : "0";
   return encode_command({flag, said, proof_->of(about_answer(flag, said))});
-}
-
-bool same_secret(std::string_view a, std::string_view b) {
-  size_t difference = a.size() ^ b.size();
-  for (size_t i = 0; i < a.size(); ++i) {
-    const char other = b.empty() ? '\0' : b[i % b.size()];
-    difference |= static_cast<size_t>(static_cast<unsigned char>(a[i] ^ other));
-  }
-  // volatile: the compiler must not return early, before all bytes have been compared.
-  volatile size_t result = difference;
-  return result == 0;
 }
 
 }  // namespace kvorum::peer

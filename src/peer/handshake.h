@@ -27,14 +27,14 @@ enum class Purpose {
   kAsk,       // one question from outside the cluster, and its answer
 };
 
-//   greeting = "kvorum" version ("link" | "bulk" | "snapshot" | "ask") cluster from to token
+//   greeting = "kvorum" version ("link" | "bulk" | "snapshot" | "ask") cluster from to nonce
 struct Greeting {
   uint64_t version = kProtocolVersion;
   Purpose purpose = Purpose::kLink;
   std::string cluster;  // "-" from outside the cluster
   raft::NodeId from;    // 0 from outside the cluster
   raft::NodeId to;      // 0: any node
-  std::string token;    // a nonce; in version 1, the secret itself
+  std::string nonce;
 
   std::vector<std::string> words() const;
 };
@@ -47,22 +47,20 @@ using HandshakeStep = std::variant<std::string, Welcome, Refusal>;
 
 class DiallerHandshake {
  public:
-  // `version` is kProtocolVersion, or 1 for an acceptor that supports no other.
   DiallerHandshake(const Identity& identity, Purpose purpose, raft::NodeId to,
-                   uint64_t version = kProtocolVersion, bool with_spare_secret = false);
+                   bool with_spare_secret = false);
   // For a question from outside the cluster.
-  explicit DiallerHandshake(const std::string& secret, uint64_t version = kProtocolVersion);
+  explicit DiallerHandshake(const std::string& secret);
 
   std::string greeting() const;
   // Also handles what the acceptor sends after its welcome. REMOVED means that this node is no
   // longer a member; only a node with the secret can send it.
   HandshakeStep take(const Frame& answer);
-  // True if the acceptor only supports version 1.
-  bool met_version_1() const { return met_version_1_; }
 
   // True if the acceptor has refused the secret, and this node has a spare one.
   bool needs_spare_secret() const { return needs_spare_secret_; }
 
+  // Only after the welcome.
   std::string question(const std::vector<std::string>& words) const;
   // Returns the text of the answer, or its error.
   Result<std::string> answer_in(const Frame& frame) const;
@@ -76,14 +74,12 @@ class DiallerHandshake {
   const Greeting greeting_;
   std::optional<Proof> proof_;  // set when the acceptor's nonce arrives
   bool welcomed_ = false;
-  bool met_version_1_ = false;
   bool needs_spare_secret_ = false;
 };
 
 // What the acceptor needs to know to judge a frame.
 struct AcceptorContext {
   const Identity& identity;
-  uint64_t oldest_version = kProtocolVersion;
   bool same_machine = false;  // the dialler runs on this machine
 };
 
@@ -123,8 +119,5 @@ bool is_about_secret(std::string_view refusal);
 
 // The answer to input that is not a frame.
 extern const std::string_view kNotAPeer;
-
-// Takes the same time wherever the arguments differ.
-bool same_secret(std::string_view a, std::string_view b);
 
 }  // namespace kvorum::peer

@@ -82,8 +82,7 @@ void Incoming::take(Frame frame) {
 }
 
 void Incoming::greet(const Frame& frame) {
-  const HandshakeStep step = handshake_.take(
-      frame, {context_.identity, context_.options.oldest_version(), is_on_this_machine()});
+  const HandshakeStep step = handshake_.take(frame, {context_.identity, is_on_this_machine()});
   // Notes name only nodes that have proved their identity. Others could claim any number of names.
   if (handshake_.knows_secret()) from_ = handshake_.greeting().from;
   const bool wants_other = handshake_.wants_member_of_other_cluster(context_.identity);

@@ -25,7 +25,7 @@
 
 namespace kvorum::peer {
 
-// The version of the peer protocol. Version 1 sends the secret instead of a proof.
+// The version of the peer protocol.
 inline constexpr uint64_t kProtocolVersion = 2;
 
 // Returns the TLS context for a new connection, or null if peers use no TLS. Any thread.
@@ -43,9 +43,6 @@ struct NetworkOptions {
   // As in server.bind, an address that starts with "-" may be missing.
   std::vector<std::string> bind;
   uint16_t port = 0;  // 0: no peer port; this node only dials
-  // The oldest version to accept for nodes that support no newer one. Called for every handshake,
-  // on any thread.
-  std::function<uint64_t()> oldest_version = [] { return kProtocolVersion; };
   // If more than this is unsent on a connection, new messages for it are dropped.
   size_t unsent_bytes_max = 64 << 20;
   // The largest frame that a peer may send.
@@ -141,11 +138,10 @@ class Network final {
 using AskResult = tl::expected<std::string, AskError>;
 
 // Asks the node at `address` (host:port of its peer port) one question from outside the cluster.
-// Blocks the calling thread for up to `timeout` for each protocol version; resolving a host name
-// may take longer. Returns the text of the answer, or why there is none.
+// Blocks the calling thread for up to `timeout`; resolving a host name may take longer.
+// Returns the text of the answer, or why there is none.
 AskResult ask_member(const std::string& address, const std::string& secret,
                      const std::vector<std::string>& words, std::chrono::milliseconds timeout,
-                     uint64_t oldest_version = kProtocolVersion,
                      const net::TlsContext* tls = nullptr);
 
 // True if a node answers at `address`, even with a refusal or a demand for TLS. Blocks like

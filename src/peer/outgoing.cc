@@ -113,9 +113,7 @@ void Outgoing::connected(Result<net::Fd> socket) {
   connection_ = &context_.loop.connections().add(
       net::Socket(std::move(*socket), context_.identity.tls().get(), net::TlsRole::kConnects),
       *this, {.no_delay = true, .keepalive_s = kKeepaliveSeconds});
-  // Start with the current version next time, because the peer may have been upgraded.
   handshake_.emplace(context_.identity, purpose_, peer_,
-                     std::exchange(next_version_, kProtocolVersion),
                      std::exchange(next_with_spare_secret_, false));
   connection_->out().append(handshake_->greeting());
   deadline_.once(context_.options.greeting_timeout);
@@ -180,11 +178,6 @@ void Outgoing::welcomed() {
 }
 
 void Outgoing::refused(const Refusal& refusal) {
-  if (handshake_->met_version_1() && context_.options.oldest_version() == 1) {
-    disconnect();
-    next_version_ = 1;
-    return retry_.once(std::chrono::milliseconds(0));
-  }
   if (handshake_->needs_spare_secret()) {
     disconnect();
     next_with_spare_secret_ = true;

@@ -65,7 +65,6 @@ class Outgoing final : public net::ConnectionHandler {
   net::Connection* connection_ = nullptr;
   std::optional<FrameReader> answers_;
   std::optional<DiallerHandshake> handshake_;
-  uint64_t next_version_ = kProtocolVersion;  // for the next handshake
   bool next_with_spare_secret_ = false;
   bool up_ = false;
   Monotonic up_since_{0};

@@ -25,8 +25,6 @@ struct SnapshotSenderOptions {
   std::chrono::milliseconds install_timeout{600'000};
   // The transfer fails after this many consecutive attempts without progress.
   unsigned attempts_max = 5;
-  // See NetworkOptions.
-  std::function<uint64_t()> oldest_version = [] { return kProtocolVersion; };
   std::chrono::milliseconds backoff_min{100};
   std::chrono::milliseconds backoff_max{2000};
 };

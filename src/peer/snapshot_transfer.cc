@@ -98,7 +98,7 @@ SnapshotTransfer::Outcome<void> SnapshotTransfer::greet() {
   if (identity_.access.closed()) {
     return tl::unexpected(Broken{"clients need a password, and there is no peer secret", true});
   }
-  DiallerHandshake handshake(identity_, Purpose::kSnapshot, to_, next_version_, with_spare_secret_);
+  DiallerHandshake handshake(identity_, Purpose::kSnapshot, to_, with_spare_secret_);
   socket_->out().append(handshake.greeting());
   while (true) {
     const auto answer = next_frame(kGreetingTimeout);
@@ -109,12 +109,9 @@ SnapshotTransfer::Outcome<void> SnapshotTransfer::greet() {
       socket_->out().append(*proof);
       continue;
     }
-    const bool is_older = handshake.met_version_1() && options_.oldest_version() == 1;
-    if (is_older) next_version_ = 1;
     with_spare_secret_ = handshake.needs_spare_secret();
-    const bool greet_again = is_older || with_spare_secret_;
-    return tl::unexpected(
-        Broken{fmt::format("{} refuses: {}", address_, std::get<Refusal>(step).why), !greet_again});
+    return tl::unexpected(Broken{
+        fmt::format("{} refuses: {}", address_, std::get<Refusal>(step).why), !with_spare_secret_});
   }
 }
 

@@ -73,7 +73,6 @@ class SnapshotTransfer {
   const size_t chunk_bytes_;
 
   std::optional<SnapshotSocket> socket_;
-  uint64_t next_version_ = kProtocolVersion;  // for the next handshake
   bool with_spare_secret_ = false;
   // The first mark is acknowledged. The last one is where the next chunk starts.
   std::deque<Mark> marks_;

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "base/feature_level.h"
 #include "peer/messages.h"
 #include "raft/core.h"
 #include "replica/note.h"
@@ -18,8 +17,6 @@ class PeerGateway {
   // The message may be lost, duplicated, or overtaken by others.
   virtual void send(raft::NodeId to, peer::Message message) = 0;
   void tell(raft::NodeId to, Note note) { send(to, peer::Request{0, std::move(note)}); }
-  // The feature level of the newest configuration. Called before members_changed().
-  virtual void level_is(FeatureLevel /*level*/) {}
   // The members to which this node needs links, itself included. Called whenever they have changed.
   virtual void members_changed(const std::vector<raft::Member>& members) = 0;
   // `peer` needs a snapshot that reaches `at_least`. The result is posted as

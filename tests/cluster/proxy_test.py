@@ -28,7 +28,7 @@ class ProxyTest(unittest.TestCase):
     def dial(self, dialler, purpose="link"):
         connection = socket.create_connection(("127.0.0.1", self.port), 10)
         self.stack.enter_context(connection)
-        greeting = harness.encode("kvorum", 1, purpose, "c" * 32, dialler, 2, "")
+        greeting = harness.encode("kvorum", 2, purpose, "c" * 32, dialler, 2, "")
         connection.sendall(greeting)
         return connection, greeting
 

@@ -35,7 +35,7 @@ class Door {
   void knock(const Frame& frame) {
     CHECK(!std::holds_alternative<Welcome>(acceptor_.take(frame, {identity_})));
     CHECK(!std::holds_alternative<Welcome>(dialler_.take(frame)));
-    CHECK(!dialler_.answer_in(frame) || frame.kind == Frame::Kind::kText);
+    CHECK(!dialler_.answer_in(frame));
   }
 
  private:

@@ -57,11 +57,11 @@ std::string answer_to(DiallerHandshake dialler, const AcceptorContext& context) 
   return refusal == nullptr ? "" : refusal->code + " " + refusal->why;
 }
 
-class Handshake : public ::testing::TestWithParam<uint64_t> {
+class Handshake : public ::testing::Test {
  protected:
   std::string answer_to_dialler(Purpose purpose = Purpose::kLink, uint64_t to = 1) {
-    return answer_to(DiallerHandshake(dialler, purpose, raft::NodeId(to), GetParam()),
-                     {acceptor, 1, same_machine});
+    return answer_to(DiallerHandshake(dialler, purpose, raft::NodeId(to)),
+                     {acceptor, same_machine});
   }
 
   Identity dialler = identity(2);
@@ -69,17 +69,15 @@ class Handshake : public ::testing::TestWithParam<uint64_t> {
   bool same_machine = false;
 };
 
-INSTANTIATE_TEST_SUITE_P(Versions, Handshake, ::testing::Values(1, 2));
-
-TEST_P(Handshake, WelcomesANodeOfTheCluster) {
+TEST_F(Handshake, WelcomesANodeOfTheCluster) {
   for (const Purpose purpose : {Purpose::kLink, Purpose::kBulk, Purpose::kSnapshot}) {
     EXPECT_EQ(answer_to_dialler(purpose), "");
   }
   EXPECT_EQ(answer_to_dialler(Purpose::kLink, 0), "");
-  EXPECT_EQ(answer_to(DiallerHandshake("secret", GetParam()), {acceptor, 1}), "");
+  EXPECT_EQ(answer_to(DiallerHandshake("secret"), {acceptor}), "");
 }
 
-TEST_P(Handshake, RefusesAnotherCluster) {
+TEST_F(Handshake, RefusesAnotherCluster) {
   dialler.cluster = "ffff";
   EXPECT_EQ(answer_to_dialler(),
             "REFUSED node 1 belongs to cluster 00112233445566778899aabbccddeeff, not to 'ffff': if "
@@ -88,13 +86,13 @@ TEST_P(Handshake, RefusesAnotherCluster) {
             "data folders");
 }
 
-TEST_P(Handshake, RefusesADiallerThatWantsAnotherNode) {
+TEST_F(Handshake, RefusesADiallerThatWantsAnotherNode) {
   EXPECT_EQ(answer_to_dialler(Purpose::kLink, 3),
             "REFUSED node 1 is here, not node 3: another node uses this address now. If this "
             "lasts, remove the member that is gone, or correct its address");
 }
 
-TEST_P(Handshake, RefusesItself) {
+TEST_F(Handshake, RefusesItself) {
   dialler.node = raft::NodeId(1);
   EXPECT_EQ(answer_to_dialler(),
             "REFUSED this is node 1 itself: the address leads back to its own node, or two nodes "
@@ -102,7 +100,7 @@ TEST_P(Handshake, RefusesItself) {
             "and join");
 }
 
-TEST_P(Handshake, RefusesAWrongSecretBeforeAnythingIsTold) {
+TEST_F(Handshake, RefusesAWrongSecretBeforeAnythingIsTold) {
   dialler.access.secret = "Secret";
   dialler.cluster = "ffff";
   EXPECT_EQ(answer_to_dialler(),
@@ -114,7 +112,7 @@ TEST_P(Handshake, RefusesAWrongSecretBeforeAnythingIsTold) {
   EXPECT_TRUE(answer_to_dialler().starts_with("REFUSED "));
 }
 
-TEST_P(Handshake, InProtectedModeWithoutSecretOnlyThisMachineIsWelcome) {
+TEST_F(Handshake, InProtectedModeWithoutSecretOnlyThisMachineIsWelcome) {
   dialler.access.secret = acceptor.access.secret = "";
   EXPECT_EQ(answer_to_dialler(),
             "REFUSED this node has no peer secret, so in protected mode it only talks to nodes on "
@@ -127,7 +125,7 @@ TEST_P(Handshake, InProtectedModeWithoutSecretOnlyThisMachineIsWelcome) {
   EXPECT_EQ(answer_to_dialler(), "");
 }
 
-TEST_P(Handshake, WithoutSecretNobodyIsWelcomeWhileClientsNeedAPassword) {
+TEST_F(Handshake, WithoutSecretNobodyIsWelcomeWhileClientsNeedAPassword) {
   dialler.access.secret = acceptor.access.secret = "";
   acceptor.access.clients_need_password = same_machine = true;
   EXPECT_EQ(answer_to_dialler(),
@@ -146,28 +144,21 @@ TEST(HandshakeVersions, TheSecretIsNotSent) {
   EXPECT_NE(
       greeting,
       frame_of(DiallerHandshake(identity(2), Purpose::kLink, raft::NodeId(1)).greeting()).words);
-  EXPECT_EQ(
-      frame_of(DiallerHandshake(identity(2), Purpose::kLink, raft::NodeId(1), 1).greeting()).words,
-      (std::vector<std::string>{"kvorum", "1", "link", std::string(kCluster), "2", "1", "secret"}));
 }
 
 TEST(HandshakeVersions, RefusesThoseThatAreTooOldOrTooNew) {
   const Identity self = identity(1);
-  EXPECT_EQ(answer_to(DiallerHandshake(identity(2), Purpose::kLink, raft::NodeId(1), 1), {self}),
-            "REFUSED this node speaks version 2 of the peer protocol, not 1: run versions of "
-            "kvorum that share one");
-  AcceptorHandshake acceptor;
-  const HandshakeStep step =
-      acceptor.take(frame_of(encode_command({"kvorum", "3", "what", "else"})), {self});
-  EXPECT_NE(std::get<Refusal>(step).why.find("version 2 of the peer protocol, not 3"),
-            std::string::npos);
-}
-
-TEST(HandshakeVersions, DiallerNoticesAnAcceptorThatKnowsVersion1Only) {
-  DiallerHandshake dialler(identity(2), Purpose::kLink, raft::NodeId(1));
-  dialler.take(
-      frame_of("-REFUSED this node speaks version 1 of the peer protocol, not 2: run\r\n"));
-  EXPECT_TRUE(dialler.met_version_1());
+  const std::vector<std::string> greetings[] = {
+      {"kvorum", "1", "link", std::string(kCluster), "2", "1", "secret"},
+      {"kvorum", "3", "what", "else"}};
+  for (const std::vector<std::string>& words : greetings) {
+    AcceptorHandshake acceptor;
+    const HandshakeStep step = acceptor.take(frame_of(encode_command(words)), {self});
+    EXPECT_EQ(std::get<Refusal>(step).why, "this node speaks version 2 of the peer protocol, not " +
+                                               words[1] +
+                                               ": run versions of kvorum that share one");
+    EXPECT_FALSE(acceptor.knows_secret());
+  }
 }
 
 // Each proof is valid only for one side of one connection.
@@ -192,15 +183,11 @@ TEST(Proofs, AreOfNoUseElsewhere) {
 TEST(Proofs, ARemovalIsBelievedOfMembersOnly) {
   Identity self = identity(1);
   self.cluster = "ffff";
-  for (const uint64_t version : {1, 2}) {
-    DiallerHandshake former(identity(2), Purpose::kLink, raft::NodeId(1), version);
-    AcceptorHandshake acceptor;
-    meet(former, acceptor, {self, 1});
-    const auto told =
-        std::get<Refusal>(former.take(frame_of(acceptor.refusal({"REMOVED", "gone"}))));
-    // In version 1, a removal proves nothing.
-    EXPECT_EQ(told.code + " " + told.why, version == 1 ? "ERR gone" : "REMOVED gone");
-  }
+  DiallerHandshake former(identity(2), Purpose::kLink, raft::NodeId(1));
+  AcceptorHandshake acceptor;
+  meet(former, acceptor, {self});
+  const auto told = std::get<Refusal>(former.take(frame_of(acceptor.refusal({"REMOVED", "gone"}))));
+  EXPECT_EQ(told.code + " " + told.why, "REMOVED gone");
   DiallerHandshake dialler(identity(2), Purpose::kLink, raft::NodeId(1));
   for (const std::string line :
        {"-REMOVED gone\r\n", "+PROVE 00\r\n", "-REMOVED gone\r\n", "-REMOVED 00 gone\r\n"}) {
@@ -242,7 +229,7 @@ TEST(Greetings, AreRefusedWhenTheyAreNone) {
   EXPECT_NE(error_of({"kvorum", "one"}), "");
   EXPECT_NE(error_of({"kvorum", "2", "link"}), "");
   EXPECT_EQ(error_of({"kvorum", "2", "link", "c", "2", "1", "n"}), "");
-  EXPECT_EQ(error_of({"kvorum", "1", "bulk", "c", "2", "1", "s"}), "");
+  EXPECT_EQ(error_of({"kvorum", "2", "bulk", "c", "2", "1", "n"}), "");
   EXPECT_NE(error_of({"kvorum", "2", "gossip", "c", "2", "1", "n"}), "");
   EXPECT_NE(error_of({"kvorum", "2", "link", "c", "-2", "1", "n"}), "");
   EXPECT_NE(error_of({"kvorum", "2", "link", "c", "2", "1", "n", "x"}), "");
@@ -268,17 +255,6 @@ TEST(Greetings, AreAnsweredByOtherServersToo) {
         "$2\r\nOK\r\n", "*1\r\n$2\r\nOK\r\n"}) {
     EXPECT_TRUE(refusal_of(answer).starts_with("ERR ")) << answer;
   }
-}
-
-TEST(Secrets, AreComparedWhole) {
-  EXPECT_TRUE(same_secret("", ""));
-  EXPECT_TRUE(same_secret("abc", "abc"));
-  EXPECT_FALSE(same_secret("abc", "abd"));
-  EXPECT_FALSE(same_secret("abc", "ab"));
-  EXPECT_FALSE(same_secret("aa", "a"));
-  EXPECT_FALSE(same_secret("a", ""));
-  EXPECT_FALSE(same_secret("", "a"));
-  EXPECT_FALSE(same_secret(std::string("\0", 1), ""));
 }
 
 }  // namespace

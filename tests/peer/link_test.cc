@@ -54,19 +54,19 @@ TEST(Link, SmallMessagesPassWhileALargeOneIsNotTaken) {
 TEST(Link, ASmallMessageIsReceivedWhileALargeOneIsUnderWay) {
   TestNode a(1);
   a.start();
-  const auto greeting = [](Purpose purpose) { return clear_greeting(3, purpose, 1); };
   // Made before the node waits for a greeting: it does so for seconds only.
   const std::string frame = encode(ForwardedBatch{pattern(kLarge)});
   BareSocket quick(a.options.port);
   BareSocket bulk(a.options.port);
-  bulk.put(greeting(Purpose::kBulk) + frame.substr(0, kLarge));
-  quick.put(greeting(Purpose::kLink) + encode(numbered(1)));
+  EXPECT_EQ(bulk.greet(3, Purpose::kBulk, 1), "welcome");
+  EXPECT_EQ(quick.greet(3, Purpose::kLink, 1), "welcome");
+  bulk.put(frame.substr(0, kLarge));
+  quick.put(encode(numbered(1)));
   EXPECT_EQ(number_of(a.message(1)), 1u);
   bulk.put(frame.substr(kLarge));
   EXPECT_EQ(forwarded_bytes(a.message(2)), kLarge);
   // Neither connection has replaced the other.
-  EXPECT_EQ(quick.line(), "+OK kvorum 1 1");
-  EXPECT_EQ(bulk.line(), "+OK kvorum 1 1");
+  EXPECT_FALSE(quick.has_input() || bulk.has_input());
   quick.put(encode(numbered(2)));
   EXPECT_EQ(number_of(a.message(3)), 2u);
 }
@@ -210,8 +210,7 @@ TEST(Link, BothConnectionsOfANodeThatWasRemovedEnd) {
   BareSocket bulk(a.options.port);
   for (auto& [socket, purpose] : {std::pair<BareSocket&, Purpose>{quick, Purpose::kLink},
                                   std::pair<BareSocket&, Purpose>{bulk, Purpose::kBulk}}) {
-    socket.put(clear_greeting(3, purpose, 1));
-    EXPECT_EQ(socket.line(), "+OK kvorum 1 1");
+    EXPECT_EQ(socket.greet(3, purpose, 1), "welcome");
   }
   a.with([](Seen& seen) { seen.removed = 3; });
   a.knows({a.member(), b.member()});

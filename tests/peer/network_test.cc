@@ -242,8 +242,7 @@ TEST(Network, AFrameThatNeverEndsDoesNotHurtOthers) {
   BareSocket silent(a.options.port);
   silent.put("*7\r\n$6\r\nkvo");
   BareSocket half(a.options.port);
-  half.put(clear_greeting(3, Purpose::kLink, 1));
-  EXPECT_EQ(half.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(half.greet(3, Purpose::kLink, 1), "welcome");
   half.put("*2\r\n$7\r\nforward\r\n$200000000\r\nabc");
   b.send(1, numbered(1));
   EXPECT_EQ(number_of(a.message(1)), 1u);
@@ -252,14 +251,11 @@ TEST(Network, AFrameThatNeverEndsDoesNotHurtOthers) {
 TEST(Network, ANewerConnectionOfANodeReplacesTheOlder) {
   TestNode a(1);
   a.start();
-  const std::string greeting = clear_greeting(3, Purpose::kLink, 1);
   BareSocket older(a.options.port);
-  older.put(greeting + encode(numbered(1)));
-  EXPECT_EQ(older.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(older.greet(3, Purpose::kLink, 1, "secret", encode(numbered(1))), "welcome");
   EXPECT_EQ(number_of(a.message(1)), 1u);
   BareSocket newer(a.options.port);
-  newer.put(greeting);
-  EXPECT_EQ(newer.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(newer.greet(3, Purpose::kLink, 1), "welcome");
   // Someone reads this only if two nodes run under one id.
   EXPECT_EQ(older.line(), "-ERR node 3 has connected again, from 127.0.0.1");
   EXPECT_TRUE(older.at_end());
@@ -294,8 +290,7 @@ TEST(Network, HandsOverTheSocketOfASnapshot) {
   TestNode a(1);
   a.start();
   BareSocket sender(a.options.port);
-  sender.put(clear_greeting(3, Purpose::kSnapshot, 1) + "first bytes");
-  EXPECT_EQ(sender.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(sender.greet(3, Purpose::kSnapshot, 1, "secret", "first bytes"), "welcome");
   ASSERT_TRUE(a.wait([](const Seen& seen) { return seen.stream.has_value(); }));
   a.with([&](Seen& seen) {
     std::string read = seen.stream_head;

@@ -2,8 +2,6 @@
 // answers.
 #include <gtest/gtest.h>
 
-#include <atomic>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -17,10 +15,6 @@ using namespace std::string_literals;
 
 const std::string kDoorSign =
     "-ERR this is the port where kvorum nodes talk to each other: clients connect to server.port";
-
-std::string greeting(uint64_t node) {
-  return clear_greeting(node, Purpose::kLink, 1);
-}
 
 class Strangers : public ::testing::Test {
  protected:
@@ -64,8 +58,7 @@ TEST_F(Strangers, ThatDoNotGreetInTimeAreClosed) {
   EXPECT_TRUE(half.at_end());
   // A node may be silent after its greeting.
   BareSocket node(hasty.options.port);
-  node.put(clear_greeting(3, Purpose::kLink, 2));
-  EXPECT_EQ(node.line(), "+OK kvorum 1 2");
+  EXPECT_EQ(node.greet(3, Purpose::kLink, 2), "welcome");
   BareSocket late(hasty.options.port);
   EXPECT_TRUE(late.at_end());
   node.put(encode(numbered(1)));
@@ -76,16 +69,17 @@ TEST_F(Strangers, InGreatNumberDoNotKeepANodeOut) {
   std::vector<BareSocket> crowd;
   for (int i = 0; i < 300; ++i) crowd.emplace_back(a.options.port);
   BareSocket node(a.options.port);
-  node.put(greeting(2));
-  EXPECT_EQ(node.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(node.greet(2, Purpose::kLink, 1), "welcome");
   EXPECT_TRUE(crowd.front().at_end());
   node.put(encode(numbered(1)));
   EXPECT_EQ(number_of(a.message(1)), 1u);
 }
 
 TEST_F(Strangers, WithTheWrongSecretAreRefused) {
-  EXPECT_EQ(answer_to(clear_greeting(2, Purpose::kLink, 1, "guess")),
+  BareSocket stranger(a.options.port);
+  EXPECT_EQ(stranger.greet(2, Purpose::kLink, 1, "guess"),
             "-REFUSED wrong peer secret: configure the same secret on all nodes");
+  EXPECT_TRUE(stranger.at_end());
   EXPECT_TRUE(a.wait_note(
       "refused a connection from 127.0.0.1: wrong peer secret: configure the same secret"));
 }
@@ -97,8 +91,7 @@ TEST_F(Strangers, WithALinkThatSendRubbishAreClosed) {
         std::string("*2\r\n$7\r\nforward\r\n$999999999999\r\n"),
         encode(envelope(3, 1, raft::TimeoutNow{})), encode(envelope(2, 3, raft::TimeoutNow{}))}) {
     BareSocket node(a.options.port);
-    node.put(greeting(2) + good + rubbish + good);
-    EXPECT_EQ(node.line(), "+OK kvorum 1 1");
+    EXPECT_EQ(node.greet(2, Purpose::kLink, 1, "secret", good + rubbish + good), "welcome");
     EXPECT_TRUE(node.line().starts_with("-ERR received "));
     EXPECT_TRUE(node.at_end());
   }
@@ -116,22 +109,19 @@ TEST_F(Strangers, InAClosedPortNobodyIsWelcome) {
       "closed: set the same raft.secret on all nodes";
   BareSocket member(a.options.port);
   BareSocket stranger(a.options.port);
-  member.put(greeting(2));
-  stranger.put(greeting(3));
-  EXPECT_EQ(member.line(), "+OK kvorum 1 1");
-  EXPECT_EQ(stranger.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(member.greet(2, Purpose::kLink, 1), "welcome");
+  EXPECT_EQ(stranger.greet(3, Purpose::kLink, 1), "welcome");
   a.knows({a.member(), {raft::NodeId(2), "", ""}});
   a.network->post_access({"", true, true});
   // A member's connection stays open, because without a secret no new one could replace it.
   EXPECT_EQ(stranger.line(), "-REFUSED the peer port was closed to nodes that are not members");
   member.put(encode(numbered(1)));
   EXPECT_EQ(number_of(a.message(1)), 1u);
-  EXPECT_EQ(answer_to(clear_greeting(2, Purpose::kLink, 1, "")), closed);
+  EXPECT_EQ(BareSocket(a.options.port).greet(2, Purpose::kLink, 1, ""), closed);
   EXPECT_EQ(answer_to(DiallerHandshake("").greeting()), closed);
   a.network->post_access({"new"});
   BareSocket again(a.options.port);
-  again.put(clear_greeting(3, Purpose::kLink, 1, "new"));
-  EXPECT_EQ(again.line(), "+OK kvorum 1 1");
+  EXPECT_EQ(again.greet(3, Purpose::kLink, 1, "new"), "welcome");
 }
 
 TEST_F(Strangers, WithoutAProofAreRefused) {
@@ -161,7 +151,6 @@ class Dialler : public ::testing::Test {
     b.knows({{raft::NodeId(1), a.address(), ""}});
   }
 
-  std::vector<BareSocket> kept_;
   TestNode a{1};
   TestNode b{2};
 };
@@ -249,33 +238,16 @@ TEST_F(Dialler, TrustsOnlyNodesThatProveToBeMembers) {
   });
 }
 
-TEST_F(Dialler, SendsTheSecretOnlyWhileOldMembersMayBeLeft) {
+TEST_F(Dialler, NeverSendsTheSecret) {
   BoundSocket old;
   old.listen();
-  // The node goes on dialling after this function has returned, until the fixture stops it.
-  const auto oldest = std::make_shared<std::atomic<uint64_t>>(1);
-  b.options.oldest_version = [oldest] { return oldest->load(); };
   b.start();
   b.knows({{raft::NodeId(1), old.address(), ""}});
-  const std::string refusal =
-      "-REFUSED this node speaks version 1 of the peer protocol, not 2: run versions of kvorum "
-      "that "
-      "share one\r\n";
-  size_t told = 0;
-  for (int i = 0; i < 4; ++i) {
-    BareAcceptor member(old);
-    told += member.greeting.at(6) == "secret" ? 1 : 0;
-    member.put(member.greeting.at(1) == "2" ? refusal : "+OK kvorum 1 1\r\n");
-    if (member.greeting.at(1) == "1") kept_.push_back(std::move(member));
-  }
-  EXPECT_EQ(told, 2u);
-  EXPECT_TRUE(b.wait_linked(1));
-  *oldest = 2;
-  kept_.clear();
   for (int i = 0; i < 4; ++i) {
     BareAcceptor listener(old);
     EXPECT_EQ(listener.greeting.at(1), "2");
-    listener.put(refusal);
+    EXPECT_NE(listener.greeting.at(6), "secret");
+    listener.put("-REFUSED this node speaks version 1 of the peer protocol, not 2\r\n");
   }
   EXPECT_TRUE(b.wait_note("this node speaks version 1"));
 }

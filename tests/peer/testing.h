@@ -32,13 +32,6 @@ namespace kvorum::peer {
 inline constexpr std::string_view kCluster = "00112233445566778899aabbccddeeff";
 inline constexpr std::chrono::seconds kPatience{20};
 
-// A complete greeting of version 1, which needs no further steps.
-inline std::string clear_greeting(uint64_t from, Purpose purpose, uint64_t to,
-                                  const std::string& secret = "secret") {
-  const Identity identity{raft::NodeId(from), std::string(kCluster), {secret}};
-  return DiallerHandshake(identity, purpose, raft::NodeId(to), 1).greeting();
-}
-
 inline sockaddr_in loopback(uint16_t port) {
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -106,6 +99,23 @@ class BareSocket {
     const ssize_t n = recv(fd_.get(), result.data(), size, MSG_WAITALL);
     result.resize(n > 0 ? static_cast<size_t>(n) : 0);
     return result;
+  }
+  // Greets node `to` as node `from`, and answers the challenge. `behind` is sent together with the
+  // proof. Returns "welcome" if the acceptor has proved the secret too, and otherwise its last
+  // line.
+  std::string greet(uint64_t from, Purpose purpose, uint64_t to,
+                    const std::string& secret = "secret", const std::string& behind = "") {
+    DiallerHandshake handshake({raft::NodeId(from), std::string(kCluster), {secret}}, purpose,
+                               raft::NodeId(to));
+    put(handshake.greeting());
+    while (true) {
+      std::string answer = line();
+      if (!answer.starts_with('+')) return answer;
+      const HandshakeStep step = handshake.take({Frame::Kind::kStatus, {answer.substr(1)}});
+      const auto* proof = std::get_if<std::string>(&step);
+      if (proof == nullptr) return std::holds_alternative<Welcome>(step) ? "welcome" : answer;
+      put(*proof + behind);
+    }
   }
   // True if there is input within a moment.
   bool has_input() {
@@ -176,8 +186,6 @@ class TestNode final : public Handler {
     options.port = free_port();
     options.backoff_max = std::chrono::milliseconds(100);
     options.silence_max = kPatience;  // a bare socket reads only when its test gets to it
-    // Bare sockets use version 1, whose greeting is a single message.
-    options.oldest_version = [] { return uint64_t{1}; };
   }
   // Stops the network's thread first, because it calls this object.
   ~TestNode() override { stop(); }
@@ -297,7 +305,7 @@ struct BareAcceptor : BareSocket {
     const Identity identity{raft::NodeId(node), std::string(kCluster), {secret}};
     AcceptorHandshake handshake;
     const auto answer_to = [&](std::vector<std::string> said) {
-      return handshake.take({Frame::Kind::kWords, std::move(said)}, {identity, 1, true});
+      return handshake.take({Frame::Kind::kWords, std::move(said)}, {identity, true});
     };
     const HandshakeStep challenge = answer_to(greeting);
     ASSERT_TRUE(std::holds_alternative<std::string>(challenge));

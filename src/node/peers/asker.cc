@@ -1,6 +1,5 @@
 #include "node/peers/asker.h"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -22,17 +21,6 @@ void Asker::set_access(peer::Access access) {
   access_.store(std::make_shared<const peer::Access>(std::move(access)));
 }
 
-void Asker::level_is(FeatureLevel level) {
-  const FeatureLevel known = level_.load();
-  // A configuration may be rolled back, but every member supports its level.
-  level_.store(known == kNoLevel ? level : std::max(known, level));
-}
-
-uint64_t Asker::oldest_version() const {
-  return level_.load().has_secret_proofs() ? peer::kProtocolVersion : 1;
-}
-
-// Questions to or from a node that has yet to join always use proofs, whatever the level is.
 identity::Answer Asker::ask(const identity::Ask& question) const {
   const auto access = this->access();
   if (access->closed()) {
@@ -40,7 +28,6 @@ identity::Answer Asker::ask(const identity::Ask& question) const {
   }
   const auto ask_with = [&](const std::string& secret) {
     return peer::ask_member(question.address, secret, question.words, kAskTimeout,
-                            question.of_member ? oldest_version() : peer::kProtocolVersion,
                             certificates_.for_peers().get());
   };
   peer::AskResult answer = ask_with(access->secret);

@@ -1,12 +1,9 @@
 // Asker: asks questions at the peer ports of other nodes. Any thread.
 #pragma once
 
-#include <atomic>
-#include <cstdint>
 #include <memory>
 #include <string_view>
 
-#include "base/feature_level.h"
 #include "base/published.h"
 #include "config/config.h"
 #include "identity/actions.h"
@@ -32,20 +29,13 @@ class Asker {
 
   std::shared_ptr<const peer::Access> access() const { return access_.load(); }
   void set_access(peer::Access access);
-  // The feature level of the newest configuration. One thread at a time.
-  void level_is(FeatureLevel level);
-  // The oldest version of the peer protocol to use with members.
-  uint64_t oldest_version() const;
 
   // Blocks for a few seconds at most.
   identity::Answer ask(const identity::Ask& question) const;
 
  private:
-  static constexpr FeatureLevel kNoLevel{UINT32_MAX};  // this node is not a member yet
-
   const Certificates& certificates_;
   Published<peer::Access> access_;
-  std::atomic<FeatureLevel> level_{kNoLevel};
 };
 
 }  // namespace kvorum::server

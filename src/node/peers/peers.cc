@@ -45,9 +45,7 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
   const std::vector<std::string> listed = listed_addresses(config);
   const peer::Identity identity{folder.node(), folder.cluster(), *peers->asker_.access(),
                                 [&certificates] { return certificates.for_peers(); }};
-  const auto oldest_version = [raw = peers.get()] { return raw->asker_.oldest_version(); };
   peer::NetworkOptions options;
-  options.oldest_version = oldest_version;
   options.bind = config.server.bind;
   options.port = peer_port_of(config);
   options.unsent_bytes_max = log_memory_of(config).unsent_bytes;
@@ -75,7 +73,6 @@ Result<std::unique_ptr<Peers>> Peers::open(const Config& config, const DataFolde
           state, peers->asker_, *peers->network_, [raw = peers.get()] { return raw->trust(); },
           [raw = peers.get()] { return raw->receiver_->is_receiving(); }, std::move(endings)});
   peer::SnapshotSenderOptions sending;
-  sending.oldest_version = oldest_version;
   sending.bytes_per_second = config.raft.snapshot_bytes_per_second;
   peers->sender_ = std::make_unique<peer::SnapshotSender>(identity, sending);
   peer::SnapshotReceiverOptions receiving;

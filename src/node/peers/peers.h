@@ -95,7 +95,6 @@ class Peers final : public replica::PeerGateway, public PeerServices, private pe
   }
 
   void send(raft::NodeId to, peer::Message message) override;
-  void level_is(FeatureLevel level) override { asker_.level_is(level); }
   void members_changed(const std::vector<raft::Member>& members) override;
   void send_snapshot(const raft::Member& member, raft::Index at_least) override;
   void removed() override { identity_->tell(&identity::Core::removed); }

@@ -40,7 +40,6 @@ void MemberLinks::update() {
   }
   known_configuration_ = newest;
   stale_ = false;
-  if (!newest.members.empty()) peers_.level_is(newest.level);
   const bool alone = newest.members.size() <= 1;
   state_.has_peers.store(!alone, std::memory_order_relaxed);
   state_.replicas_of_acknowledged.store(newest.voters.size() / 2, std::memory_order_relaxed);
