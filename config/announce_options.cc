@@ -60,7 +60,6 @@ T first_given(std::initializer_list<T> values) {
 void add_announcements(Rows& rows) {
   const auto add = [&rows](const char* name, Value value) {
     rows.push_back({"", name, "", kAtRunTime, std::move(value), ""});
-    rows.back().is_lenient = true;
   };
   const auto port = [](auto field) { return number(field, 0, 65535); };
   for (const char* name : {"replica-announce-ip", "slave-announce-ip"})

@@ -39,8 +39,6 @@ struct Option {
   bool has_words = false;  // its directive may have several values
   // For redis.conf, Redis' flags and CONFIG SET, if Redis' values go beyond those of `value`.
   MaybeError (*read_value)(RedisReading&, const Option&, std::string_view text) = nullptr;
-  // A start ignores an invalid value with a warning, because version 1.0 accepts any value.
-  bool is_lenient = false;
 
   bool in_file() const { return !path.empty(); }
   // "server.io-threads"

@@ -170,7 +170,6 @@ void RedisReading::read(const Directive& directive) {
   const Option* option = find_directive(directive.name);
   if (option == nullptr) return errors.push_back(unknown_directive(directive));
   Status status;
-  bool is_fatal = true;
   if (directive.values.empty() && directive.name != "save" && directive.name != "sentinel") {
     status = fail("needs a value");
   } else if (directive.values.size() > 1 && !option->value.is_list && !option->has_words) {
@@ -179,12 +178,10 @@ void RedisReading::read(const Directive& directive) {
     status = option->read_directive(*this, directive);
   } else if (option->value.parse != nullptr) {
     status = parse(directive, directive.text());
-    is_fatal = !option->is_lenient;
   }
   if (!status) {
-    const std::string sentence =
-        fmt::format("{}{} {}", directive.place, directive.name, status.error().message);
-    return is_fatal ? errors.push_back(sentence) : warnings.push_back(sentence + ": ignored");
+    return errors.push_back(
+        fmt::format("{}{} {}", directive.place, directive.name, status.error().message));
   }
   note_read(*this, *option, directive.name, directive.text());
 }

@@ -85,12 +85,9 @@ void add_process(Rows& rows) {
       .read_value = read_log_format;
   std::vector<std::pair<std::string, int64_t>> facilities = {{"user", 1}};
   for (int i = 0; i < 8; ++i) facilities.emplace_back(fmt::format("local{}", i), 16 + i);
-  const auto add_syslog = [&rows](const char* name, Value value) {
-    add_setting(rows, name, kAtStart, std::move(value)).is_lenient = true;
-  };
-  add_syslog("syslog-enabled", strict_yes_no(FIELD(log.syslog)));
-  add_syslog("syslog-ident", text(FIELD(log.syslog_ident)));
-  add_syslog("syslog-facility", choice(FIELD(log.syslog_facility), facilities));
+  add_setting(rows, "syslog-enabled", kAtStart, strict_yes_no(FIELD(log.syslog)));
+  add_setting(rows, "syslog-ident", kAtStart, text(FIELD(log.syslog_ident)));
+  add_setting(rows, "syslog-facility", kAtStart, choice(FIELD(log.syslog_facility), facilities));
   add_setting(rows, "daemonize", kAtStart, strict_yes_no(FIELD(redis.daemonize)));
   add_setting(rows, "supervised", kAtStart,
               remembered_choice("supervised", "no", "no, auto, systemd"));

@@ -271,7 +271,6 @@ void add_ignored(Rows& rows, const char* name, const char* old_name, const Value
     if (each == nullptr) continue;
     rows.push_back(
         {"", each, "", at_start ? kAtStart : kAtRunTime, value, "", /*has_effect=*/false});
-    rows.back().is_lenient = true;
   }
 }
 
@@ -327,7 +326,6 @@ void add_tuning(Rows& rows) {
   add_ignored(rows, "tls-client-key-file-pass", nullptr,
               remembered_secret("tls-client-key-file-pass"));
   add_ignored(rows, "tls-replication", nullptr, strict_yes_no(FIELD(redis.tls_replication)));
-  rows.back().is_lenient = false;
 }
 
 }  // namespace kvorum::config

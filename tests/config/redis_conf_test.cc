@@ -204,11 +204,12 @@ TEST_F(RedisOptions, CollectSavePointsAsRedisDoes) {
   EXPECT_EQ(points_of("save 900 1\nsave \"\"\nsave 60 5"), "60 5");
 }
 
-TEST_F(RedisOptions, ThatOnceHadAnyValueOnlyWarn) {
-  const Startup startup = run({conf("lua-time-limit 5s\nreplica-announce-ip ${IP}\nhz 20")});
-  EXPECT_TRUE(startup.run);
-  EXPECT_THAT(startup.notes, ElementsAre(HasSubstr("5s\": ignored"), HasSubstr("host name"),
-                                         HasSubstr("no effect")));
+TEST_F(RedisOptions, WithAnInvalidValueStopTheStartAlsoIfTheyHaveNoEffect) {
+  for (const char* line : {"lua-time-limit 5s", "replica-announce-ip ${IP}", "syslog-enabled on"}) {
+    const Startup startup = run({conf(line)});
+    EXPECT_FALSE(startup.run) << line;
+    EXPECT_THAT(startup.errors, HasSubstr("redis.conf:1: ")) << line;
+  }
 }
 
 TEST_F(RedisOptions, ThatAskForAProtectionWhichIsNotGivenStopTheStart) {
