@@ -215,7 +215,9 @@ TEST(Link, BothConnectionsOfANodeThatWasRemovedEnd) {
   a.with([](Seen& seen) { seen.removed = 3; });
   a.knows({a.member(), b.member()});
   for (BareSocket* socket : {&quick, &bulk}) {
-    EXPECT_EQ(socket->line(), "-REMOVED node was removed from this cluster");
+    constexpr size_t kProofBytes = 64;
+    EXPECT_EQ(socket->line().replace(sizeof("-REMOVED"), kProofBytes, "<proof>"),
+              "-REMOVED <proof> node was removed from this cluster");
     EXPECT_TRUE(socket->at_end());
   }
 }
