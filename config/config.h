@@ -364,8 +364,8 @@ uint64_t dns_bytes_of(const Config& config);
 std::string announced_host(const Config& config);
 uint16_t announced_port(const Config& config);
 
-// The value of a secret option as its file has it. Older versions, and so their peers and clients,
-// use these bytes.
+// The value of a secret option with the blanks that end its line in its file. A member of 1.1
+// proves these bytes, and a shell's $(cat file) gives them.
 std::string verbatim_secret(const Config& config, const std::string& path,
                             const std::string& secret);
 

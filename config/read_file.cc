@@ -9,6 +9,8 @@
 #include <chrono>
 #include <cstring>
 
+#include "base/file_text.h"
+
 namespace kvorum::config {
 
 namespace {
@@ -46,6 +48,14 @@ Result<std::string> read_file(const std::string& path) {
   Result<std::string> text = read_all(file, path);
   close(file);
   return text;
+}
+
+Result<std::string> read_text_file(const std::string& path) {
+  Result<std::string> text = read_file(path);
+  if (!text) return text;
+  if (text->size() > kFileBytesMax) return fail("{}: larger than {} bytes", path, kFileBytesMax);
+  if (is_utf16(*text)) return fail("{}: this is UTF-16; save it as UTF-8", path);
+  return std::string(without_byte_order_mark(*text));
 }
 
 }  // namespace kvorum::config

@@ -1,4 +1,4 @@
-// Reads a configuration file. It may be a pipe, whose writer is given limited time.
+// Reads a small file. It may be a pipe, whose writer is given limited time.
 #pragma once
 
 #include <cstddef>
@@ -13,5 +13,9 @@ inline constexpr size_t kFileBytesMax = 1 << 20;
 
 // The content of `path`. Of a larger file, kFileBytesMax + 1 bytes.
 Result<std::string> read_file(const std::string& path);
+
+// The text of a file that a person has saved, without its byte order mark. Fails for UTF-16, and
+// for more than kFileBytesMax.
+Result<std::string> read_text_file(const std::string& path);
 
 }  // namespace kvorum::config

@@ -13,7 +13,6 @@
 #include "base/function_ref.h"
 #include "base/letter_case.h"
 #include "config/read_back.h"
-#include "config/read_file.h"
 #include "config/text.h"
 #include "resp/quoting.h"
 
@@ -60,7 +59,7 @@ std::string without_directives(std::string_view text, FunctionRef<bool(const Dir
   std::string rest;
   while (!text.empty()) {
     const std::string_view line = take_line(text);
-    const std::optional<Directive> directive = directive_in(without_byte_order_mark(line), "");
+    const std::optional<Directive> directive = directive_in(line, "");
     if (!directive || !drops(*directive)) rest.append(line).append("\n");
   }
   return rest;
@@ -120,15 +119,10 @@ std::string Directive::text() const {
 }
 
 Result<std::vector<Directive>> parse_redis_conf(std::string_view text, std::string_view file_name) {
-  if (text.size() > kFileBytesMax) {
-    return fail("{}: larger than {} bytes; divide it with include", file_name, kFileBytesMax);
-  }
-  if (is_utf16(text)) return fail("{}: this is UTF-16; save it as UTF-8", file_name);
   if (ends_lines_with_cr(text)) {
     return fail("{}: its lines end with CR alone; save it with LF or CRLF", file_name);
   }
   std::vector<Directive> directives;
-  text = without_byte_order_mark(text);
   for (int number = 1; !text.empty(); ++number) {
     const std::string_view line = without_blanks(take_line(text));
     if (line.empty() || line.starts_with('#')) continue;

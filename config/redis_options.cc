@@ -78,7 +78,9 @@ Status refuse_module(RedisReading&, const Directive& directive) {
 }
 
 Status refuse_sentinel(RedisReading&, const Directive&) {
-  return fail("is refused. {}", kSentinelAdvice);
+  return fail(
+      "is refused. kvorum needs no Sentinel process: set sentinel.port and sentinel.master_name on "
+      "each node, and point the clients at these ports");
 }
 
 // The table

@@ -8,7 +8,6 @@
 
 #include "base/file_text.h"
 #include "base/letter_case.h"
-#include "config/other_formats.h"
 #include "config/read_back.h"
 #include "config/read_file.h"
 #include "config/redis_persistence.h"
@@ -57,8 +56,8 @@ void settle_users(RedisReading& reading) {
   std::error_code error;
   const std::filesystem::path path = reading.path_of(config.acl.file);
   if (!reading.last("aclfile").empty() && std::filesystem::is_regular_file(path, error)) {
-    const std::string file = read_file(path).value_or("");
-    for (std::string_view rest = without_byte_order_mark(file); !rest.empty();) {
+    const std::string file = read_text_file(path).value_or("");
+    for (std::string_view rest = file; !rest.empty();) {
       const std::vector<std::string> words = split_words(take_line(rest));
       if (words.size() > 1 && words[0] == "user")
         users.emplace_back(words.begin() + 1, words.end());
@@ -152,18 +151,11 @@ void RedisReading::read_conf(const std::string& path) {
     return errors.push_back(fmt::format(
         "{}: more than {} files are included; does one include itself?", path, kConfFilesMax));
   }
-  const Result<std::string> text = read_file(path == "-" ? "/dev/stdin" : path);
+  const Result<std::string> text = read_text_file(path == "-" ? "/dev/stdin" : path);
   if (!text) return errors.push_back(text.error().message);
-  if (auto advice = advice_for_other_format(*text, path, FileFormat::kRedisConf)) {
-    return errors.push_back(std::move(*advice));
-  }
   const Result<std::vector<Directive>> directives = parse_redis_conf(*text, path);
   if (!directives) return errors.push_back(directives.error().message);
-  const auto earlier_errors = std::ssize(errors);
   for (const Directive& directive : *directives) read(directive);
-  if (std::ssize(errors) == earlier_errors) return;
-  const std::vector<std::string> traces = traces_of_pasting(*text, path);
-  errors.insert(errors.begin() + earlier_errors, traces.begin(), traces.end());
 }
 
 void RedisReading::read(const Directive& directive) {

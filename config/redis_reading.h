@@ -42,9 +42,4 @@ struct RedisReading {
   std::string last(const std::string& name) const;
 };
 
-// What to do with a sentinel.conf.
-inline constexpr std::string_view kSentinelAdvice =
-    "kvorum needs no Sentinel process: set sentinel.port and sentinel.master_name on each node, "
-    "and point the clients at these ports";
-
 }  // namespace kvorum::config

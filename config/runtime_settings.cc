@@ -207,7 +207,7 @@ Status RuntimeSettings::rewrite(const std::optional<config::UserLines>& users) {
   if (!error && !std::filesystem::is_regular_file(file, error)) {
     return failed(Error{file_ + " is not a regular file and cannot be rewritten"});
   }
-  Result<std::string> text = config::read_file(file_);
+  Result<std::string> text = config::read_text_file(file_);
   if (!text) return failed(text.error());
   Result<std::string> edited = now.redis.has_conf
                                    ? config::edit_redis_conf(*text, file_, changed, now)

@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "base/file_text.h"
-#include "base/secret_spellings.h"
 #include "config/options.h"
 #include "config/read_file.h"
 
@@ -37,13 +36,9 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
   if (text != nullptr && file != nullptr) {
     errors.push_back(fmt::format("set {} or {}, not both", variable, file_variable));
   } else if (file != nullptr) {
-    const Result<std::string> content = read_file(file);
+    const Result<std::string> content = read_text_file(file);
     if (!content)
       return errors.push_back(fmt::format("{}: {}", file_variable, content.error().message));
-    if (is_utf16(*content)) {
-      return errors.push_back(
-          fmt::format("{}: {} is UTF-16; save it as UTF-8", file_variable, file));
-    }
     given = *content;
     secret = line_with_secret(given);
     if (secret.empty()) errors.push_back(fmt::format("{}: {} is empty", file_variable, file));
@@ -57,7 +52,7 @@ void read_secret(const Option& option, Config& config, std::vector<std::string>&
     warnings.push_back(fmt::format("{} is empty, so it sets no {}", variable, option.path));
   }
   note_given_secret(config, option.path, given, warnings);
-  // Otherwise the value keeps its bytes, because members of older versions expect them.
+  // Otherwise the value keeps its bytes, or a cluster would take an upgrade for an edit.
   const bool edited =
       file != nullptr || secret.ends_with('\r') || secret.starts_with(kByteOrderMark);
   if (edited && secret.find('\n') == std::string::npos) secret = std::string(meant_secret(secret));
@@ -91,26 +86,24 @@ void read_secrets(Config& config, std::vector<std::string>& errors,
 void note_given_secret(Config& config, const std::string& path, const std::string& given,
                        std::vector<std::string>& warnings) {
   config.verbatim_secrets.erase(path);
-  if (secret_spellings(given).size() > 1) config.verbatim_secrets[path] = given;
-  if (whole_secret(given).find('\n') == std::string_view::npos) return;
+  if (meant_secret(line_with_secret(given)) != given) config.verbatim_secrets[path] = given;
+  if (without_blanks(given).find('\n') == std::string_view::npos) return;
   warnings.push_back(fmt::format(
       "{} has several lines. The first is enough if they come from a file, but not from a variable "
       "or flag: use one line",
       path));
 }
 
-std::vector<std::string> accepted_secrets(const Config& config, const std::string& path,
-                                          const std::string& secret) {
+std::set<std::string> other_forms_of_secret(const Config& config, const std::string& path,
+                                            const std::string& secret) {
   const auto found = config.verbatim_secrets.find(path);
-  if (found == config.verbatim_secrets.end()) return {secret};
+  if (found == config.verbatim_secrets.end()) return {};
   const std::string& given = found->second;
-  std::vector<std::string> spellings = secret_spellings(given);
-  if (secret != given && secret != spellings.front()) return {secret};  // after CONFIG SET
-  // One line of a longer secret would be easier to guess.
-  std::erase_if(spellings, [&](const std::string& each) {
-    return each.find(whole_secret(secret)) == std::string::npos;
-  });
-  return spellings;
+  if (secret != given && secret != meant_secret(line_with_secret(given))) return {};  // CONFIG SET
+  std::set<std::string> forms{given, std::string(meant_secret(given)),
+                              verbatim_secret(config, path, secret)};
+  forms.erase(secret);
+  return forms;
 }
 
 void hide_secrets(int argc, char** argv) {

@@ -1,6 +1,7 @@
 // Options that are passwords. They can come from sources that other users of the machine can't see.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,9 +18,10 @@ void read_secrets(Config& config, std::vector<std::string>& errors,
 void note_given_secret(Config& config, const std::string& path, const std::string& given,
                        std::vector<std::string>& warnings);
 
-// What a client may send for the secret at `path`, whose value is `secret`.
-std::vector<std::string> accepted_secrets(const Config& config, const std::string& path,
-                                          const std::string& secret);
+// What a client may send in place of `secret`, the value of the option at `path`. A program that
+// reads the same file or variable may or may not remove the line end.
+std::set<std::string> other_forms_of_secret(const Config& config, const std::string& path,
+                                            const std::string& secret);
 
 // Overwrites the secrets on the command line, which ps shows to every user.
 void hide_secrets(int argc, char** argv);

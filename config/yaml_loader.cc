@@ -10,14 +10,15 @@
 
 #include "base/file_text.h"
 #include "config/load.h"
-#include "config/other_formats.h"
 #include "config/read_file.h"
 #include "config/text.h"
-#include "config/yaml_secret.h"
 
 namespace kvorum::config {
 
 namespace {
+
+constexpr std::string_view kHowToQuote =
+    "write it on one line between single quotes, and double each single quote in it";
 
 std::string joined(const std::string& section, const std::string& name) {
   return section.empty() ? name : section + "." + name;
@@ -128,19 +129,76 @@ void explain_syntax_error(const YAML::Exception& exception, const std::string& t
   errors.push_back(fmt::format("{}:{}: {}", file_name, exception.mark.line + 1, exception.msg));
 }
 
+// Why YAML may have read another secret than the one that was typed. It never shows the secret.
+struct Doubt {
+  enum class Kind : uint8_t { kLoss, kControlCharacter, kOrdinaryYaml };
+  Kind kind;
+  std::string_view why;
+};
+
+// How `value` is written without any special syntax, if its first character is `first`.
+std::string literal_form(const std::string& value, char first) {
+  if (first == '"') return quote(value);
+  if (first != '\'') return value;
+  std::string form = "'";
+  for (const char byte : value) form.append(byte == '\'' ? 2 : 1, byte);
+  return form + '\'';
+}
+
+// `rest` follows a secret that was read literally, up to the end of the line.
+std::optional<Doubt> doubt_about_rest(std::string_view rest, bool is_quoted) {
+  using enum Doubt::Kind;
+  const std::string_view words = without_blanks(rest);
+  if (words.empty() || words.starts_with(',') || words.starts_with('}')) return std::nullopt;
+  if (!words.starts_with('#') || rest == words) return {{kLoss, "has characters that YAML drops"}};
+  if (is_quoted) return std::nullopt;
+  // "one #two" looks like a password. "one # two", "one  #two" and "one #two three" do not.
+  const bool one_word = rest.starts_with(" #") && words.find_first_of(kBlanks) == words.npos;
+  return {{one_word ? kLoss : kOrdinaryYaml, "ends before the #, which begins a comment"}};
+}
+
+// Compares the secret in `node` with what stands at its position in `text`.
+std::optional<Doubt> doubt_about_secret(std::string_view text, const YAML::Node& node) {
+  using enum Doubt::Kind;
+  const std::string& value = node.Scalar();
+  std::string_view behind =
+      text.substr(std::min(static_cast<size_t>(node.Mark().pos), text.size()));
+  const std::string typed(without_blanks(take_line(behind)));
+  const bool is_quoted = typed[0] == '"' || typed[0] == '\'';
+  if (const std::string form = literal_form(value, typed[0]); typed.starts_with(form)) {
+    return doubt_about_rest(std::string_view(typed).substr(form.size()), is_quoted);
+  }
+  if (typed[0] == '!' && !typed.starts_with("!!str ")) {
+    return {{kLoss, "begins with !, which YAML reads as a tag"}};
+  }
+  if (typed[0] == '&' && text.find('*' + typed.substr(1, typed.find(' ') - 1)) == text.npos) {
+    return {{kLoss, "begins with &, which YAML reads as an anchor"}};
+  }
+  if (is_quoted && typed.rfind(typed[0]) == 0) return {{kLoss, "has no closing quote on its line"}};
+  const auto is_control = [](unsigned char byte) { return byte < ' '; };
+  if (value.ends_with('\n') || (typed[0] == '"' && std::ranges::any_of(value, is_control))) {
+    return {{kControlCharacter, "gets a line break or a control character from YAML"}};
+  }
+  return {{kOrdinaryYaml, "is not read literally by YAML"}};
+}
+
 // Walks one document. Recursion is limited by the depth of the paths in the table.
 class Walk {
  public:
-  // `text` comes from as_parser_counts().
   Walk(std::string_view text, std::string_view file_name, FileConfig& result, Errors& errors)
       : text_(text), file_name_(file_name), result_(result), errors_(errors) {}
 
   void section(const YAML::Node& node, const std::string& path) {
     if (node.IsNull()) return;
+    if (!node.IsMap() && path.empty()) {
+      return error(node,
+                   "the file must contain options, one 'name: value' per line. If it is a "
+                   "redis.conf, 'kvorum {}' starts a node with it",
+                   file_name_);
+    }
     if (!node.IsMap()) {
-      error(node, "{} must contain options, one 'name: value' per line, but is {}",
-            path.empty() ? "the file" : "section '" + path + "'", shown(node));
-      return;
+      return error(node, "section '{}' must contain options, one 'name: value' per line, but is {}",
+                   path, shown(node));
     }
     std::set<std::string> seen;
     for (const auto& entry : node) {
@@ -193,14 +251,12 @@ class Walk {
       error(key, "'{}' is set twice", option.path);
       return false;
     }
-    const std::optional<Misreading> found =
-        find_misreading(text_, static_cast<size_t>(node.Mark().pos),
-                        static_cast<size_t>(key.Mark().column), node.Scalar());
+    const std::optional<Doubt> found = doubt_about_secret(text_, node);
     if (!found) return true;
     // No client has to type raft.secret, so it works if all members read it the same way.
     const bool works =
-        found->kind == Misreading::Kind::kDoubt ||
-        (found->kind == Misreading::Kind::kControlCharacter && option.path == "raft.secret");
+        found->kind == Doubt::Kind::kOrdinaryYaml ||
+        (found->kind == Doubt::Kind::kControlCharacter && option.path == "raft.secret");
     (works ? result_.warnings : errors_)
         .push_back(fmt::format("{}:{}: {} {}; {}{}", file_name_, key.Mark().line + 1, option.path,
                                found->why, works ? "if that is not intended, " : "", kHowToQuote));
@@ -298,41 +354,35 @@ Errors tabs_in(std::string_view text, std::string_view file_name) {
 tl::expected<FileConfig, Errors> load_yaml(std::string_view text, std::string_view file_name) {
   Errors errors;
   FileConfig result;
-  const std::string counted = as_parser_counts(text);
+  // The parser would decode UTF-16 and UTF-32, and its positions would not be those of `text`.
+  if (text.find('\0') != std::string_view::npos) {
+    errors.push_back(fmt::format("{}: this is UTF-16 or no text; save it as UTF-8", file_name));
+  } else if (has_lone_carriage_return(text)) {
+    errors.push_back(
+        fmt::format("{}: a line ends with CR alone; save it with LF or CRLF", file_name));
+  }
+  if (!errors.empty()) return tl::make_unexpected(std::move(errors));
+  // The parser's positions do not count a byte order mark.
+  const std::string whole(text);
+  text = without_byte_order_mark(text);
   try {
-    if (text.size() > kFileBytesMax) {
-      errors.push_back(fmt::format("{}: larger than {} bytes", file_name, kFileBytesMax));
-      return tl::make_unexpected(std::move(errors));
-    }
-    if (has_lone_carriage_return(counted)) {
-      errors.push_back(
-          fmt::format("{}: a line ends with CR alone; save it with LF or CRLF", file_name));
-      return tl::make_unexpected(std::move(errors));
-    }
-    const std::string whole(text);
     if (std::optional<int> line = second_document(whole)) {
       errors.push_back(fmt::format(
           "{}:{}: a second document starts here; a file must contain only one", file_name, *line));
     }
-    Walk(counted, file_name, result, errors).section(YAML::Load(whole), "");
+    Walk(text, file_name, result, errors).section(YAML::Load(whole), "");
   } catch (const YAML::Exception& exception) {
-    explain_syntax_error(exception, counted, file_name, errors);
+    explain_syntax_error(exception, whole, file_name, errors);
   } catch (const std::exception& exception) {
     errors.push_back(fmt::format("{}: {}", file_name, exception.what()));
   }
   if (errors.empty()) return result;
-  if (auto explained = advice_for_other_format(counted, file_name, FileFormat::kYaml)) {
-    errors = {std::move(*explained)};
-  } else if (Errors tabs = tabs_in(counted, file_name); !tabs.empty()) {
-    errors = std::move(tabs);
-  }
-  const Errors traces = traces_of_pasting(counted, file_name);
-  errors.insert(errors.begin(), traces.begin(), traces.end());
+  if (Errors tabs = tabs_in(text, file_name); !tabs.empty()) errors = std::move(tabs);
   return tl::make_unexpected(std::move(errors));
 }
 
 tl::expected<FileConfig, Errors> load_file(const std::string& path) {
-  const Result<std::string> text = read_file(path);
+  const Result<std::string> text = read_text_file(path);
   if (!text) return tl::make_unexpected(Errors{text.error().message});
   return load_yaml(*text, path);
 }

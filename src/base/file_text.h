@@ -1,4 +1,5 @@
-// Text as editors save it: perhaps with a byte order mark, CRLF, blank lines and trailing spaces.
+// Text as editors save it: UTF-8, perhaps with a byte order mark, CRLF, blank lines and trailing
+// spaces.
 #pragma once
 
 #include <algorithm>
@@ -40,7 +41,8 @@ inline std::string_view take_line(std::string_view& text) {
   return line;
 }
 
-// A secret without what an editor has added. One that consists only of that stays as it is.
+// A secret without a byte order mark and the blanks that end its line. A secret that consists only
+// of those stays as it is.
 inline std::string_view meant_secret(std::string_view verbatim) {
   const std::string_view meant = without_trailing_blanks(without_byte_order_mark(verbatim));
   return meant.empty() ? verbatim : meant;
@@ -50,7 +52,7 @@ inline std::string_view meant_secret(std::string_view verbatim) {
 inline std::string_view line_with_secret(std::string_view file) {
   for (std::string_view rest = file; !rest.empty();) {
     const std::string_view line = take_line(rest);
-    if (!without_blanks(without_byte_order_mark(line)).empty()) return line;
+    if (!without_blanks(line).empty()) return line;
   }
   return take_line(file);
 }

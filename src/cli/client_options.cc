@@ -26,13 +26,12 @@ Result<std::vector<net::Address>> parse_nodes(std::string_view list) {
 client::CredentialSources password_sources(const char* flag, const std::string& file,
                                            const char* variable) {
   client::CredentialSources sources;
-  if (const char* password = std::getenv(variable)) sources.password = password;
+  if (const char* password = std::getenv(variable)) sources.password = meant_secret(password);
   sources.password_file = file;
   sources.read_password_file = [flag, file]() -> Result<std::string> {
-    auto content = config::read_file(file);
+    const auto content = config::read_text_file(file);
     if (!content) return fail("{}: {}", flag, content.error().message);
-    if (is_utf16(*content)) return fail("{}: {} is UTF-16; save it as UTF-8", flag, file);
-    return content;
+    return std::string(meant_secret(line_with_secret(*content)));
   };
   sources.report = report;
   return sources;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/file_state.h"
-#include "base/secret_spellings.h"
+#include "base/file_text.h"
 
 namespace kvorum::client {
 
@@ -50,7 +50,7 @@ Status Credentials::load_password() {
   const bool blank = without_blanks(*content).empty();
   if (blank && opened_) return fail("{} is empty", sources_.password_file);
   if (blank) sources_.report(fmt::format("the password file {} is empty", sources_.password_file));
-  set_password(blank ? line_with_secret(*content) : std::string_view(*content));
+  set_password(*content);
   return ok();
 }
 
@@ -68,29 +68,27 @@ Status Credentials::load_ca_file() {
   return ok();
 }
 
-void Credentials::set_password(std::string_view given) {
-  spellings_ = secret_spellings(given);
-  if (spellings_.empty()) spellings_.emplace_back();
-  passwords_ = spellings_;
-  if (!accepted_ || accepted_->password.empty()) return;
-  const bool is_current = std::erase(passwords_, accepted_->password) > 0;
-  passwords_.insert(passwords_.begin() + (is_current ? 0 : 1), accepted_->password);
+void Credentials::set_password(const std::string& password) {
+  password_ = password;
+  passwords_ = {password};
+  if (accepted_ && !accepted_->password.empty() && accepted_->password != password) {
+    passwords_.push_back(accepted_->password);
+  }
 }
 
 void Credentials::note_accepted(const Login& login) {
   const std::lock_guard lock(mutex_);
   accepted_ = login;
   if (login.password.empty()) return;
-  passwords_ = spellings_;
-  std::erase(passwords_, login.password);
-  passwords_.insert(passwords_.begin(), login.password);
+  passwords_ = {login.password};
+  if (login.password != password_) passwords_.push_back(password_);
 }
 
 // A node delays its reply to a wrong password after many failed logins. That can use up the time of
 // every connection, so the next one begins with the next password.
 void Credentials::note_unanswered(const std::string& password) {
   const std::lock_guard lock(mutex_);
-  if (accepted_ && accepted_->password == password && password == spellings_.front()) return;
+  if (accepted_ && accepted_->password == password && password == password_) return;
   const auto found = std::ranges::find(passwords_, password);
   if (found != passwords_.end()) std::rotate(passwords_.begin(), found + 1, passwords_.end());
 }

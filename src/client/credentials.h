@@ -20,8 +20,8 @@ struct CredentialSources {
   std::string user;
   std::string password;  // of a variable or URL; not used if there is a file
   std::string password_file;
-  std::function<Result<std::string>()> read_password_file;
-  std::function<void(std::string_view)> report;  // tells the operator about renewals
+  std::function<Result<std::string>()> read_password_file;  // returns the password
+  std::function<void(std::string_view)> report;             // tells the operator about renewals
 };
 
 // What one attempt to connect uses.
@@ -71,7 +71,7 @@ class Credentials {
   Status load_certificate();
   Status load_ca_file();
   Status add(Part part);
-  void set_password(std::string_view given);
+  void set_password(const std::string& password);
   void note_accepted(const Login& login);
   void note_unanswered(const std::string& password);
   void renew(Part& part);
@@ -83,8 +83,8 @@ class Credentials {
   CredentialSources sources_;
   TlsFiles tls_files_;
   std::vector<Part> parts_;
-  std::vector<std::string> spellings_;  // of the current password
-  std::vector<std::string> passwords_;  // these and the accepted one, in the order to try them
+  std::string password_;
+  std::vector<std::string> passwords_;  // that one and the accepted one, in the order to try them
   Tls tls_;
   std::optional<Login> accepted_;
 };

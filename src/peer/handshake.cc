@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -57,20 +58,18 @@ std::optional<Refusal> judge_access(const Access& access, bool same_machine) {
   return std::nullopt;
 }
 
-// A dialler uses the bytes of its file or variable, which an editor or `echo` may have added to.
-std::vector<std::string> spellings_of(const std::string& secret) {
-  std::vector<std::string> spellings{secret};
-  if (secret.empty()) return spellings;
-  for (const std::string_view front : {std::string_view(), kByteOrderMark}) {
-    for (const std::string_view blanks : {"", " ", "  ", "   ", "    ", "\t", " \t", "\t "}) {
-      spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), blanks));
-      spellings.push_back(spellings.back() + '\r');
-    }
-    for (const std::string_view end : {"\n", "\r\n", " \n", "  \n", " \r\n", "\t\n", "\n\n"}) {
-      spellings.push_back(fmt::format("{}{}{}", front, meant_secret(secret), end));
+// A dialler proves meant_secret(). A member of 1.1 proves the secret with the byte order mark and
+// the line end of its own file or variable.
+std::set<std::string> provable_as(const std::string& secret) {
+  if (secret.empty()) return {secret};
+  std::set<std::string> texts;
+  for (const std::string_view mark : {std::string_view(), kByteOrderMark}) {
+    texts.insert(fmt::format("{}{}", mark, secret));
+    for (const std::string_view end : {"", "\r", "\n", "\r\n"}) {
+      texts.insert(fmt::format("{}{}{}", mark, meant_secret(secret), end));
     }
   }
-  return spellings;
+  return texts;
 }
 
 Refusal no_secret_given(const Access& access) {
@@ -192,7 +191,8 @@ Result<Greeting> decode_greeting(const Frame& frame) {
 
 DiallerHandshake::DiallerHandshake(const Identity& identity, Purpose purpose, raft::NodeId to,
                                    bool with_spare_secret)
-    : secret_(with_spare_secret ? identity.access.spare_secret : identity.access.secret),
+    : secret_(
+          meant_secret(with_spare_secret ? identity.access.spare_secret : identity.access.secret)),
       has_spare_secret_(!with_spare_secret && !identity.access.spare_secret.empty()),
       greeting_{kProtocolVersion, purpose, identity.cluster, identity.node, to, random_nonce()} {}
 
@@ -300,7 +300,7 @@ HandshakeStep AcceptorHandshake::greeted(const Frame& frame, const AcceptorConte
   }
   const std::string nonce = random_nonce();
   for (const std::string& secret :
-       spellings_of(may_use_spare ? access.spare_secret : access.secret)) {
+       provable_as(may_use_spare ? access.spare_secret : access.secret)) {
     candidates_.emplace_back(secret, said(greeting_, nonce));
   }
   anonymous_.emplace("", said(greeting_, nonce));

@@ -108,7 +108,7 @@ class AcceptorHandshake {
 
   Greeting greeting_;
   std::optional<Proof> proof_;     // set when the acceptor's nonce is sent
-  std::vector<Proof> candidates_;  // one for each spelling of the secrets
+  std::vector<Proof> candidates_;  // one for each text that the dialler may prove
   std::optional<Proof> anonymous_;
   bool is_anonymous_ = false;
   bool knows_secret_ = false;

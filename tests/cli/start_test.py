@@ -49,6 +49,7 @@ class Start(WatchCase):
                 server.client() as client,
             ):
                 verbatim = next(line for line in form.format("Secret").split("\n") if line)
+                verbatim = verbatim.removeprefix("\ufeff")
                 passwords = ("Secret", verbatim, "secret")
                 replies = client.pipeline([("AUTH", each) for each in passwords])
                 self.assertEqual([reply == "OK" for reply in replies], [True, True, False])
@@ -56,7 +57,7 @@ class Start(WatchCase):
                 self.kvorum("register", "--password-file", file, "--lock", "l", "--", "true")
 
     def test_a_password_means_the_same_in_a_file_a_variable_and_a_flag(self):
-        for given, meant in ("\n!a #b \r\n", "!a #b"), ("one\ntwo\n", "one\ntwo"):
+        for given, meant in ("!a #b \r\n", "!a #b"), ("one\ntwo\n", "one\ntwo"):
             file = self.save("password", given)
             for variables, flags in (
                 ({"KVORUM_SERVER_REQUIREPASS_FILE": file}, []),
@@ -72,23 +73,26 @@ class Start(WatchCase):
                     one_line = file in variables.values() and given.startswith("one")
                     self.assertEqual([reply == "OK" for reply in replies], [True, True, one_line])
                     self.nodes = [server]
-                    for login in [], ["--password-file", file]:
-                        self.kvorum("register", *login, "--lock", "l", "--", "true")
+                    self.kvorum("register", "--lock", "l", "--", "true")
+                    if one_line or not given.startswith("one"):
+                        self.kvorum("register", "--password-file", file, "--lock=l", "--", "true")
                     client.call("CONFIG", "SET", "requirepass", "new")
                     self.assertRaises(harness.ReplyError, client.call, "AUTH", meant)
 
-    def test_a_client_also_tries_the_bytes_of_its_file(self):
+    def test_a_client_sends_only_the_password_that_was_meant(self):
         self.call("ACL", "SETUSER", "old", "on", ">pw\r", "~*", "+@all")
-        file = self.save("password", "pw\r\n")
-        login = ["--user", "old", "--password-file", file]
-        self.kvorum("register", *login, "--lock", "l", "--", "true")
+        login = ["--user", "old", "--password-file", self.save("password", "pw\r\n")]
+        command = [harness.binary(), "register", "--nodes", f"127.0.0.1:{self.server.port}", *login]
+        done = subprocess.run(
+            [*command, "--lock", "l", "--", "true"], capture_output=True, timeout=WAIT_SECONDS
+        )
+        self.assertIn(b"WRONGPASS", done.stderr)
 
-    def test_an_importer_also_tries_the_bytes_of_its_file(self):
+    def test_an_importer_takes_the_password_in_a_url_exactly(self):
         with harness.running("redis") as redis, redis.client() as client:
             client.call("SET", "k", "v")
             client.call("ACL", "SETUSER", "old", "on", ">pw ", "~*", "+@all")
-            login = ["--source-user", "old", "--source-password-file", self.save("pw", "pw \n")]
-            self.kvorum("import", f"redis://127.0.0.1:{redis.port}", "--scan", "--once", *login)
+            self.kvorum("import", f"redis://old:pw%20@127.0.0.1:{redis.port}", "--scan", "--once")
         self.assertEqual(self.call("GET", "k"), b"v")
 
     def test_members_whose_secret_was_saved_differently_form_a_cluster(self):

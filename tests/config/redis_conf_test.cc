@@ -135,11 +135,11 @@ TEST_F(RedisOptions, RefuseALimitForADatabaseThatDoesNotExist) {
   EXPECT_FALSE(settings.set(beyond));
 }
 
-TEST_F(RedisOptions, NameWhatWasPastedWithThem) {
+TEST_F(RedisOptions, NameTheLineOfWhatWasPastedWithThem) {
   EXPECT_THAT(run({conf("```conf\nport 7000\n```\n")}).errors,
-              HasSubstr("redis.conf:3: this line is a Markdown fence"));
+              HasSubstr("redis.conf:3: expected a name"));
   EXPECT_THAT(run({conf("timeout 1\nport\u00a07000\n")}).errors,
-              HasSubstr("redis.conf:2: this line has a no-break space"));
+              HasSubstr("redis.conf:2: expected a name"));
   EXPECT_EQ(config_of({conf("requirepass a\u00a0b")}).server.requirepass, "a\u00a0b");
 }
 

@@ -55,6 +55,8 @@ TEST(Secrets, ThatYamlWouldChangeAreRefusedWithAdvice) {
                               "!<winter>",
                               "&winter",
                               "&winter 26",
+                              "&unused 'winter'",
+                              "'winter\n    26'",
                               "*winter",
                               "#winter",
                               "winter #26",
@@ -108,11 +110,11 @@ TEST(Secrets, InOrdinaryYamlKeepTheirMeaning) {
                                                        {"\"\"", ""},
                                                        {"''", ""},
                                                        {"!!str 123", "123"},
-                                                       {"&unused 'a'", "a"},
+
                                                        {"|-\n    !a", "!a"},
                                                        {">-\n    a\n    b", "a b"},
                                                        {"\n    a", "a"},
-                                                       {"'a\n    b'", "a b"},
+
                                                        {"\xc3\xa9", "\xc3\xa9"}};
   for (const Option* option : secret_options()) {
     for (const auto& [typed, meant] : cases) {
@@ -170,19 +172,16 @@ TEST(Secrets, AreNotSwallowedByACommentThatEndsWithCarriageReturn) {
               HasSubstr("a line ends with CR alone"));
 }
 
-TEST(Secrets, AreCheckedInUtf16Too) {
+TEST(Secrets, ThatAreNotReadLiterallyGiveAWarning) {
   const Option& option = *find_path("server.requirepass");
-  const auto wide = [](std::u16string_view text) {
-    std::string bytes;
-    for (const char16_t unit : text)
-      bytes += {static_cast<char>(unit), static_cast<char>(unit >> 8)};
-    return bytes;
-  };
-  EXPECT_EQ(
-      outcome_of(option, wide(u"\ufeff# \u20ac\U0001f511\nserver:\n  requirepass: \u00e9a\n")),
-      "\"\u00e9a\"");
-  EXPECT_THAT(outcome_of(option, wide(u"\ufeff# \u20ac\nserver:\n  requirepass: !a b\n")),
-              HasSubstr("as a tag"));
+  for (const char* typed : {R"("a\_b")", "!!str a #b", ">-\n    a\n    b", "a\n    b", "a # b"}) {
+    const auto loaded = load_yaml(file_with(option, typed), "f.yaml");
+    ASSERT_TRUE(loaded) << typed;
+    EXPECT_EQ(loaded->warnings.size(), 1U) << typed;
+  }
+  for (const char* typed : {"a#b", "'a''b' # c", R"("a\\b")"}) {
+    EXPECT_TRUE(load_yaml(file_with(option, typed), "f.yaml").value().warnings.empty()) << typed;
+  }
 }
 
 TEST(Secrets, OfAnyBytesSurviveFlagsAndRewrites) {

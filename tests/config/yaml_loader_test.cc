@@ -115,7 +115,6 @@ TEST(YamlLoader, SaysWhereTheYamlIsBroken) {
   EXPECT_THAT(errors_of("server:\n---\nlog:\n"), ElementsAre(HasSubstr("a second document")));
   EXPECT_THAT(errors_of("server:\n  port: 1\n...\n"), ElementsAre());
   EXPECT_THAT(errors_of(",server:\n"), ElementsAre(StartsWith("f.yaml:1: ")));
-  EXPECT_THAT(errors_of(std::string((1 << 20) + 1, '#')), ElementsAre(HasSubstr("larger than")));
 }
 
 TEST(YamlLoader, SaysThatAFileIsMissing) {

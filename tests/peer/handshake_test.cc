@@ -135,6 +135,32 @@ TEST_F(Handshake, WithoutSecretNobodyIsWelcomeWhileClientsNeedAPassword) {
   EXPECT_EQ(answer_to_dialler(), "");
 }
 
+TEST_F(Handshake, IgnoresAByteOrderMarkAndTheLineEnd) {
+  for (const char* saved : {"secret\n", "\ufeffsecret\r", "secret \t\r\n"}) {
+    dialler.access.secret = saved;
+    EXPECT_EQ(answer_to_dialler(), "");
+    std::swap(dialler.access, acceptor.access);
+    EXPECT_EQ(answer_to_dialler(), "");
+  }
+}
+
+TEST_F(Handshake, AcceptsTheBytesThatAMemberOfTheLastReleaseProves) {
+  acceptor.access.secret = "secret ";
+  const auto accepts = [this](const char* bytes) {
+    AcceptorHandshake handshake;
+    std::vector<std::string> said{"kvorum", "2", "link", std::string(kCluster), "2", "1", "nonce"};
+    const HandshakeStep challenge = handshake.take({Frame::Kind::kWords, said}, {acceptor});
+    said.insert(said.end(),
+                {"PROVE", frame_of(std::get<std::string>(challenge)).words[0].substr(6)});
+    const Frame proof{Frame::Kind::kWords, {"prove", Proof(bytes, said).of({"dialler"})}};
+    return std::holds_alternative<Welcome>(handshake.take(proof, {acceptor}));
+  };
+  for (const char* bytes : {"secret", "secret ", "secret\n", "secret\r\n", "\ufeffsecret\r"}) {
+    EXPECT_TRUE(accepts(bytes)) << bytes;
+  }
+  for (const char* bytes : {"secret\t", " secret", "\n"}) EXPECT_FALSE(accepts(bytes)) << bytes;
+}
+
 TEST(HandshakeVersions, TheSecretIsNotSent) {
   DiallerHandshake dialler(identity(2), Purpose::kLink, raft::NodeId(1));
   const std::vector<std::string> greeting = frame_of(dialler.greeting()).words;

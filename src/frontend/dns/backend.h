@@ -16,8 +16,8 @@ class Backend {
   virtual ~Backend() = default;
   // Serves `socket` as a RESP client, or closes it.
   virtual void accept(net::Fd socket) = 0;
-  // `verbatim`: with what an editor has added in its file.
-  virtual std::string password(bool verbatim) const = 0;
+  // Of dns.user.
+  virtual std::string password() const = 0;
   // At which clients reach this node.
   virtual std::string own_host() const = 0;
   // Whether the node has heard from a leader recently enough to answer.

@@ -136,9 +136,7 @@ void LiveCatalog::give_up(const client::Error* why, std::chrono::milliseconds pa
 }
 
 bool LiveCatalog::leaves_after(const client::Error& why) const {
-  const bool has_other_password = why.kind == client::ErrorKind::kWrongPassword &&
-                                  backend_.password(true) != backend_.password(false);
-  return !own_ && (why.lacks_access() || has_other_password);
+  return !own_ && why.lacks_access();
 }
 
 void LiveCatalog::leave(const client::Error* why) {
@@ -166,7 +164,6 @@ void LiveCatalog::abandoned(const client::Error* why) {
   served_until_ = {};
   if (why->kind == client::ErrorKind::kNodeFailed) return;
   if (leaves_after(*why)) leave(why);
-  if (why->kind == client::ErrorKind::kWrongPassword) verbatim_password_ = !verbatim_password_;
   if (why->message != last_failure_ && why->kind != client::ErrorKind::kLoading) {
     const bool denied = why->lacks_access() || why->kind == client::ErrorKind::kWrongPassword;
     const std::string until =

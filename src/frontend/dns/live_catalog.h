@@ -34,7 +34,7 @@ class LiveCatalog final : private client::LiveRegistry::Consumer {
   uint64_t revision() const { return is_leaving_ ? 0 : live_->mirror().revision(); }
   void on_progress(std::function<void()> callback) { on_progress_ = std::move(callback); }
   // Of dns.user.
-  std::string password() const { return backend_.password(verbatim_password_); }
+  std::string password() const { return backend_.password(); }
 
  private:
   std::vector<client::Mirror::Source> sources() const override;
@@ -83,7 +83,6 @@ class LiveCatalog final : private client::LiveRegistry::Consumer {
   Monotonic load_begun_{0};
   Monotonic load_time_{0};
   int pauses_per_load_ = 1;
-  bool verbatim_password_ = false;
 };
 
 }  // namespace kvorum::dns

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/secret_spellings.h"
+#include "base/file_text.h"
 #include "client/event.h"
 #include "client/instance.h"
 #include "frontend/dns/consul_domain.h"
@@ -45,8 +45,8 @@ Status read_keys_and_grants(const Config::Dns& options, Settings& settings) {
     }
     settings.grants.push_back(*grant);
   }
-  const std::string transfers(whole_secret(options.tsig_key));
-  const std::string updates(whole_secret(options.update_key));
+  const std::string transfers(meant_secret(options.tsig_key));
+  const std::string updates(meant_secret(options.update_key));
   if (!options.tsig_key.empty()) {
     const auto key = TsigKey::parse("dns.tsig_key", transfers);
     if (!key) return tl::unexpected(key.error());

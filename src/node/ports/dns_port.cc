@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "base/file_text.h"
 #include "base/logger.h"
-#include "base/secret_spellings.h"
 #include "frontend/dns/service.h"
 #include "node/ports/listening.h"
 #include "node/ports/registry_thread.h"
@@ -30,7 +30,7 @@ Status DnsPort::listen(RegistryThread& thread) {
   if (!settings) return tl::unexpected(settings.error());
   // Without the Consul port, dns.cache_bytes must bound the registry too, so DNS has its own.
   const bool shares = config->consul.port != 0 && options_.user == config->services.user &&
-                      whole_secret(options_.password) == whole_secret(config->services.password);
+                      meant_secret(options_.password) == meant_secret(config->services.password);
   service_ =
       std::make_unique<dns::Service>(thread.loop(), static_cast<Backend&>(*this),
                                      std::move(*settings), shares ? &thread.registry() : nullptr);
@@ -59,11 +59,10 @@ void DnsPort::accept(net::Fd socket) {
   admit_relayed(node_, std::move(socket), {"dns:0", "dns:0", true}, kDnsFeed);
 }
 
-std::string DnsPort::password(bool verbatim) const {
+std::string DnsPort::password() const {
   const std::shared_ptr<const Config> config = node_.settings.snapshot();
   if (options_.password.empty() && options_.user == "default") return config->server.requirepass;
-  if (!verbatim) return std::string(whole_secret(options_.password));
-  return verbatim_secret(*config, "dns.password", options_.password);
+  return std::string(meant_secret(options_.password));
 }
 
 std::string DnsPort::own_host() const {

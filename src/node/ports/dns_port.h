@@ -35,7 +35,7 @@ class DnsPort final : private dns::Backend {
 
  private:
   void accept(net::Fd socket) override;
-  std::string password(bool verbatim) const override;
+  std::string password() const override;
   std::string own_host() const override;
   bool fresh(Monotonic now) const override;
   uint32_t serial_offset() const override;

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/secret_spellings.h"
+#include "base/file_text.h"
 #include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 
@@ -23,7 +23,7 @@ client::LocalAccess registry_access(NodeServices& node, const std::string& name)
     const Config::Services& options = config->services;
     const std::string password = options.password.empty() && options.user == "default"
                                      ? config->server.requirepass
-                                     : std::string(whole_secret(options.password));
+                                     : std::string(meant_secret(options.password));
     return client::Request{"HELLO", "3", "AUTH", options.user, password, "SETNAME", name};
   };
   return {accept, hello};

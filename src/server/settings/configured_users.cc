@@ -14,13 +14,8 @@ namespace kvorum::server {
 namespace {
 
 Result<std::string> read_users_file(const std::string& path) {
-  Result<std::string> text = config::read_file(path);
+  Result<std::string> text = config::read_text_file(path);
   if (!text) return fail("acl.file: {}", text.error().message);
-  if (text->size() > config::kFileBytesMax) {
-    return fail("{} has more than {} bytes: add users with ACL SETUSER", path,
-                config::kFileBytesMax);
-  }
-  if (is_utf16(*text)) return fail("{} is UTF-16; save it as UTF-8", path);
   return text;
 }
 

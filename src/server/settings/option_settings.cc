@@ -36,8 +36,8 @@ command::acl::PasswordHashes hashes_of_secret(const Config& config, const std::s
                                               const std::string& secret) {
   if (secret.empty()) return {};
   command::acl::PasswordHashes hashes{command::acl::hash_password(secret)};
-  for (const std::string& spelling : config::accepted_secrets(config, path, secret)) {
-    if (spelling != secret) hashes.push_back(command::acl::hash_password(spelling));
+  for (const std::string& form : config::other_forms_of_secret(config, path, secret)) {
+    hashes.push_back(command::acl::hash_password(form));
   }
   return hashes;
 }
