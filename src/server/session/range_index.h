@@ -1,5 +1,5 @@
 // RangeIndex: finds the subscriptions whose range contains a key. It is an interval tree (Cormen et
-// al., 14.3), balanced as an AVL tree. So a key costs a logarithm for each match, however many
+// al., 14.3) on libstdc++'s red-black tree. A key costs a logarithm for each match, however many
 // other ranges there are. Used by one thread.
 #pragma once
 
@@ -20,7 +20,6 @@ struct Subscription;
 class RangeIndex {
  public:
   using Visit = std::function<void(Subscription& subscription)>;
-  struct Node;
 
   RangeIndex();
   RangeIndex(RangeIndex&&) noexcept;
@@ -30,12 +29,14 @@ class RangeIndex {
   // The subscription must not move until it is removed with the same range.
   void add(uint32_t database, const KeyBounds& bounds, Subscription& subscription);
   void remove(uint32_t database, const KeyBounds& bounds, Subscription& subscription);
-  bool empty() const { return root_ == nullptr; }
+  bool empty() const { return tree_ == nullptr; }
   // Returns the number of ranges that it has looked at.
   size_t for_each_match(uint32_t database, std::string_view key, const Visit& visit) const;
 
  private:
-  std::unique_ptr<Node> root_;
+  struct Tree;
+
+  std::unique_ptr<Tree> tree_;  // null while there are no ranges
 };
 
 }  // namespace kvorum::server
