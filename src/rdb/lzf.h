@@ -1,4 +1,4 @@
-// Decompresses LZF, which Redis uses for strings. A library is not worth it for one loop.
+// Decompresses LZF, which Redis uses for strings. README.md says why liblzf does not fit.
 //
 //   compressed = (literal | copy)*
 //   literal    = n:u8 bytes                            n < 32; n + 1 bytes

@@ -28,20 +28,26 @@ TEST(Crc32c, GivesThePublishedValues) {
       {ascending, 0x46dd794e},
       {descending, 0x113fdb5c},
   };
-  for (const auto& c : cases) {
-    EXPECT_EQ(crc32c(c.bytes), c.crc) << c.bytes.size();
-    EXPECT_EQ(crc32c_portable(c.bytes), c.crc) << c.bytes.size();
-  }
+  for (const auto& c : cases) EXPECT_EQ(crc32c(c.bytes), c.crc) << c.bytes.size();
 }
 
-TEST(Crc32c, IsTheSameWithAndWithoutTheInstruction) {
+uint32_t crc32c_by_definition(std::string_view bytes, uint32_t crc) {
+  crc = ~crc;
+  for (const char byte : bytes) {
+    crc ^= static_cast<uint8_t>(byte);
+    for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) != 0 ? 0x82f63b78 : 0);
+  }
+  return ~crc;
+}
+
+TEST(Crc32c, FollowsTheDefinitionAtAnySizeAndAlignment) {
   std::mt19937 random(1);
   std::string bytes(2500, '\0');
   for (char& byte : bytes) byte = static_cast<char>(random());
   for (size_t offset = 0; offset < 9; ++offset) {
     for (size_t size = 0; offset + size <= bytes.size(); size += 7) {
       std::string_view part = std::string_view(bytes).substr(offset, size);
-      ASSERT_EQ(crc32c(part, 77), crc32c_portable(part, 77)) << offset << " " << size;
+      ASSERT_EQ(crc32c(part, 77), crc32c_by_definition(part, 77)) << offset << " " << size;
     }
   }
 }

@@ -96,7 +96,7 @@ LIBRARIES = [
         re.compile(r"<event2?[./]|\b(evbuffer|bufferevent|evconnlistener|evhttp|event_base)\w*"),
         "src/net",
     ),
-    ("Boost.Beast", re.compile(r"<boost/|\bbeast::"), "src/net"),
+    ("Boost.Beast", re.compile(r"<boost/(asio|beast)|\bbeast::"), "src/net"),
     ("WiredTiger", re.compile(r"<wiredtiger|\bWT_\w+|\bwiredtiger_\w+"), "storage"),
     ("hiredis", re.compile(r"<hiredis/|\bredis(Reader|Context|Format)\w*"), "src/peer"),
     ("libknot", re.compile(r"<libknot/|<libzscanner/|\bknot_\w+\("), "src/frontend/dns"),
