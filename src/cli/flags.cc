@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
+#include "base/time_text.h"
 #include "cli/subcommands.h"
 
 namespace kvorum::cli {
@@ -16,15 +17,6 @@ constexpr std::pair<std::string_view, int64_t> kMillisPerUnit[] = {
     {"h", 3'600'000}, {"m", 60'000}, {"s", 1000}, {"ms", 1}};
 // Far from an overflow when it is added to a Deadline.
 constexpr Millis kDurationMax = std::chrono::hours(10'000);
-
-std::optional<Millis> parse_duration(std::string_view text) {
-  for (const auto& [unit, millis] : kMillisPerUnit) {
-    if (!text.ends_with(unit)) continue;
-    const auto count = parse_number<uint32_t>(text.substr(0, text.size() - unit.size()));
-    if (count && Millis(*count * millis) <= kDurationMax) return Millis(*count * millis);
-  }
-  return std::nullopt;
-}
 
 std::string duration_text(Millis duration) {
   for (const auto& [unit, millis] : kMillisPerUnit) {
@@ -55,8 +47,10 @@ struct OptionAdder {
   CLI::Option* operator()(Millis* target) const {
     const auto read = [target, flag = name](const CLI::results_t& texts) {
       const auto duration = parse_duration(texts.front());
-      if (!duration) throw CLI::ValidationError(flag, "expected a duration such as 500ms or 10s");
-      *target = *duration;
+      if (!duration || *duration > kDurationMax) {
+        throw CLI::ValidationError(flag, "expected a duration such as 500ms or 10s");
+      }
+      *target = std::chrono::ceil<Millis>(*duration);
       return true;
     };
     return app.add_option(name, CLI::callback_t(read), help)

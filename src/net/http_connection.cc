@@ -4,10 +4,10 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
 #include "base/check.h"
+#include "base/time_text.h"
 #include "net/connection_set.h"
 #include "net/http_server.h"
 
@@ -33,19 +33,6 @@ constexpr size_t kUnaskedBytesMax = 16 << 10;
 
 constexpr HttpError kEvictedUpload{
     503, "clients have more pending than server.max_pending_bytes; nothing was done, try again"};
-
-// RFC 9110 5.6.7. The names must not depend on the locale.
-std::string http_date() {
-  constexpr std::string_view kDays = "SunMonTueWedThuFriSat";
-  constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
-  const std::time_t now = std::time(nullptr);
-  std::tm at{};
-  gmtime_r(&now, &at);
-  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
-                     kDays.substr(3 * static_cast<size_t>(at.tm_wday), 3), at.tm_mday,
-                     kMonths.substr(3 * static_cast<size_t>(at.tm_mon), 3), 1900 + at.tm_year,
-                     at.tm_hour, at.tm_min, at.tm_sec);
-}
 
 }  // namespace
 
@@ -155,9 +142,9 @@ void HttpConnection::send_head(int status) {
   if (last_reply_ || framing.version_1_0) {
     add_header("Connection", last_reply_ ? "close" : "keep-alive");
   }
-  connection_->out() +=
-      fmt::format("HTTP/1.{} {} {}\r\nDate: {}\r\n{}\r\n", framing.version_1_0 ? 0 : 1, status,
-                  http_reason(status), http_date(), std::exchange(headers_, {}));
+  connection_->out() += fmt::format(
+      "HTTP/1.{} {} {}\r\nDate: {}\r\n{}\r\n", framing.version_1_0 ? 0 : 1, status,
+      http_reason(status), http_date(SystemClock().wall_ms()), std::exchange(headers_, {}));
 }
 
 bool HttpConnection::begin_reply(int status, size_t body_bytes) {

@@ -1,4 +1,4 @@
-kvorum_test(agent_files_test SOURCES agent_files_test.cc DEPENDS kvorum_agent_files)
+kvorum_test(agent_files_test SOURCES agent_files_test.cc DEPENDS kvorum_agent_files kvorum_consul)
 if(NOT TARGET kvorum)
   return()
 endif()

@@ -3,6 +3,7 @@
 //   line = url " " body | key " " value | "? " filter
 #include "base/check.h"
 #include "base/split.h"
+#include "base/time_text.h"
 #include "frontend/consul/registry/filter.h"
 #include "frontend/consul/registry/renderer.h"
 #include "tests/consul/offline_registry.h"

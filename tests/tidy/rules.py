@@ -62,7 +62,7 @@ MODULES = {
         *["config", "storage/store/store.h", "src/state", "src/command", "src/replica"],
         *["src/server", "src/node"],
     ],
-    "src/cli/agent/files": [*CLIENT, "config/read_file.h", "src/frontend/consul/request.h"],
+    "src/cli/agent/files": [*CLIENT, "config/read_file.h"],
     "src/cli/import": [
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/plain_name.h"
+#include "base/time_text.h"
 #include "cli/child.h"
 #include "cli/client_options.h"
 #include "cli/maintenance/archive/archiver.h"
-#include "cli/maintenance/contents.h"
 #include "cli/maintenance/retention.h"
 #include "cli/maintenance/stream/send_stream.h"
 #include "cli/maintenance/subcommands.h"

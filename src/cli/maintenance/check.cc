@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/damage.h"
+#include "base/time_text.h"
 #include "cli/maintenance/archive/check_archive.h"
 #include "cli/maintenance/contents.h"
 #include "cli/maintenance/stream/read_stream.h"

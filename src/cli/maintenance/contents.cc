@@ -1,8 +1,6 @@
 #include "cli/maintenance/contents.h"
 
-#include <array>
-#include <ctime>
-
+#include "base/time_text.h"
 #include "cli/printing.h"
 #include "command/acl/user.h"
 #include "command/batch.h"
@@ -155,14 +153,6 @@ void print_key(uint32_t database, std::string_view key, const storage::Record& r
 }
 
 }  // namespace
-
-std::string utc_text(UnixMillis time) {
-  const auto seconds = static_cast<time_t>(time / 1000);
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &parts)};
-}
 
 void print_log(const std::string& folder, uint64_t first) {
   const auto files = storage::make_read_only_file_system();

@@ -8,9 +8,6 @@
 
 namespace kvorum::maintenance {
 
-// Such as 2030-01-31T12:00:00Z.
-std::string utc_text(UnixMillis time);
-
 // The records in the order in which they were written, including entries that were overwritten
 // later. Each segment is printed up to its first damage. If `first` is not 0, only entries from
 // this index on are printed.

@@ -8,8 +8,8 @@
 
 #include "base/parse_number.h"
 #include "base/split.h"
+#include "base/time_text.h"
 #include "cli/client_options.h"
-#include "cli/maintenance/contents.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/printing.h"
 #include "identity/takeover_plan.h"

@@ -1,10 +1,9 @@
 // `kvorum log` and `kvorum rollback`: the versions of a key or prefix, from the history of changes.
 
 #include <algorithm>
-#include <array>
-#include <ctime>
 
 #include "base/event_id.h"
+#include "base/time_text.h"
 #include "cli/client_options.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
@@ -41,15 +40,6 @@ Result<std::vector<HistoryEntry>> read_versions(client::Remote& client, const Re
   return parse_history(*reply);
 }
 
-std::string utc_time(uint64_t time_ms) {
-  const auto seconds = static_cast<time_t>(time_ms / 1000);
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 64> text{};
-  std::strftime(text.data(), text.size(), "%FT%T", &parts);
-  return fmt::format("{}.{:03}Z", text.data(), time_ms % 1000);
-}
-
 // Only the node knows, because the history may still have values from an earlier setting.
 void advise_if_unversioned(client::Remote& client, const std::string& name,
                            const HistoryEntry& version) {
@@ -75,7 +65,7 @@ Status list_versions(client::Remote& client, const std::string& key, bool prefix
   for (size_t i = 0; i < std::min<size_t>(count, versions->size()); ++i) {
     const HistoryEntry& version = (*versions)[i];
     std::string line =
-        fmt::format("{} {} {}", version.id, utc_time(version.time_ms), version.event);
+        fmt::format("{} {} {}", version.id, time_text(version.time_ms), version.event);
     if (prefix) line.append(" ").append(version.key);
     if (version.value) line.append(" ").append(*version.value);
     if (Status status = print_line(printable(line)); !status) return status;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "frontend/consul/request.h"
+#include "base/time_text.h"
 
 namespace kvorum::consul {
 

@@ -21,9 +21,6 @@ constexpr uint64_t index_of(uint64_t revision) {
   return revision + 1;
 }
 
-// duration = ["+"] ("0" | {number ("ns" | "us" | "µs" | "ms" | "s" | "m" | "h")}), as in Go.
-std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text);
-
 // As Go writes it, such as "1m30s" or "250ms".
 std::string format_duration(std::chrono::nanoseconds time);
 

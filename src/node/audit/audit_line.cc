@@ -1,7 +1,6 @@
 #include "node/audit/audit_line.h"
 
-#include <ctime>
-
+#include "base/time_text.h"
 #include "frontend/http/json.h"
 #include "state/database.h"
 
@@ -11,14 +10,9 @@ std::string audit_line(const command::AuditRecord& record) {
   using Type = command::AuditRecord::Type;
   constexpr std::string_view kTypes[] = {"key", "database", "user", "option", "member", "log"};
   const command::AuditCause& cause = *record.cause;
-  const auto seconds = static_cast<time_t>(cause.time / 1000);
-  tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::string line = fmt::format(
-      R"({}{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z","type":"{}","event":"{}","id":"{}")",
-      kAuditLineStart, utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min,
-      utc.tm_sec, cause.time % 1000, kTypes[static_cast<size_t>(record.type)], record.event,
-      record.id);
+  std::string line = fmt::format(R"({}{}","type":"{}","event":"{}","id":"{}")", kAuditLineStart,
+                                 time_text(cause.time), kTypes[static_cast<size_t>(record.type)],
+                                 record.event, record.id);
   const auto add = [&line](std::string_view name, std::string_view json) {
     line.append(",\"").append(name).append("\":").append(json);
   };

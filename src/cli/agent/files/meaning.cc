@@ -7,9 +7,9 @@
 #include "base/file_text.h"
 #include "base/letter_case.h"
 #include "base/split.h"
+#include "base/time_text.h"
 #include "cli/agent/files/words.h"
 #include "client/instance.h"
-#include "frontend/consul/request.h"
 
 namespace kvorum::cli::agent {
 
@@ -41,7 +41,7 @@ std::optional<net::Address> host_and_port(const std::string& text) {
 std::chrono::seconds seconds_in(const Json& duration) {
   if (duration.is_null()) return {};
   return std::chrono::floor<std::chrono::seconds>(
-      consul::parse_duration(duration.get<std::string>()).value_or(std::chrono::seconds(0)));
+      parse_duration(duration.get<std::string>()).value_or(std::chrono::seconds(0)));
 }
 
 // Keeps the first error, and goes on with empty values.

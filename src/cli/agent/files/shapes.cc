@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "frontend/consul/request.h"
+#include "base/time_text.h"
 
 namespace kvorum::cli::agent {
 
@@ -64,7 +64,7 @@ Result<Json> shaped(std::string_view path, const Json& value, Shape shape) {
     case Shape::kPort:
       return shaped_number(path, value, shape == Shape::kPort);
     case Shape::kDuration:
-      return must_be(is_text(value) && consul::parse_duration(value.get<std::string>()),
+      return must_be(is_text(value) && parse_duration(value.get<std::string>()),
                      R"(a duration such as "10s")");
     case Shape::kTexts:
       return must_be(value.is_array() && std::all_of(value.begin(), value.end(), is_text),

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/time_text.h"
 #include "cli/child.h"
 #include "cli/maintenance/archive/archive_lock.h"
 #include "cli/maintenance/archive/base_schedule.h"
 #include "cli/maintenance/archive/log_files.h"
-#include "cli/maintenance/archive/moment.h"
 #include "cli/maintenance/archive/node_watch.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"

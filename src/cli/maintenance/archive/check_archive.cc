@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/time_text.h"
 #include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/log_files.h"
-#include "cli/maintenance/archive/moment.h"
 #include "cli/maintenance/verify.h"
 
 namespace kvorum::maintenance::archive {

@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "base/time_text.h"
 #include "cli/maintenance/archive/archive_lock.h"
 #include "cli/maintenance/archive/log_files.h"
-#include "cli/maintenance/archive/moment.h"
 #include "cli/subcommands.h"
 #include "config/read_file.h"
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/glob.h"
+#include "base/time_text.h"
 #include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/replayed_copy.h"
 #include "cli/maintenance/subcommands.h"

@@ -7,7 +7,7 @@
 #include "base/checked_lines.h"
 #include "base/parse_number.h"
 #include "base/replace_file.h"
-#include "cli/maintenance/archive/moment.h"
+#include "base/time_text.h"
 #include "config/read_file.h"
 #include "storage/store/store_folder.h"
 

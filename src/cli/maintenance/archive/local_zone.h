@@ -1,4 +1,5 @@
 // The C library silently uses UTC if it can't load the local time zone. This finds out beforehand.
+// cctz would report the failure, but it cannot load a POSIX rule such as TZ=IST-5:30.
 // Main thread only.
 #pragma once
 

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/parse_number.h"
+#include "base/time_text.h"
 #include "cli/maintenance/archive/local_zone.h"
 
 namespace kvorum::maintenance::archive {
@@ -70,6 +71,7 @@ bool parse_zone(std::string_view text, std::optional<int>& offset_s) {
   return text.empty() && hours < 24 && minutes < 60;
 }
 
+// strptime() and cctz::parse() are too lenient for a restore: they take "25-06-30" for the year 25.
 std::optional<WrittenTime> parse_written_time(std::string_view text) {
   WrittenTime time;
   time.has_date = text.size() > 4 && text[4] == '-';
@@ -144,13 +146,6 @@ Result<Moment> parse_moment(std::string_view text, UnixMillis now) {
   }
   return Moment{.kind = Moment::Kind::kTime,
                 .time = static_cast<UnixMillis>(*instants.begin() * 1000 + time->millis)};
-}
-
-std::string time_text(UnixMillis time) {
-  const std::tm parts = parts_in_zone(static_cast<time_t>(time / 1000), 0);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", parts.tm_year + 1900,
-                     parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
-                     time % 1000);
 }
 
 }  // namespace kvorum::maintenance::archive

@@ -31,7 +31,4 @@ struct Moment {
 // A local time that does not exist, exists twice, or is in an unknown zone is an error.
 Result<Moment> parse_moment(std::string_view text, UnixMillis now);
 
-// In UTC, with milliseconds.
-std::string time_text(UnixMillis time);
-
 }  // namespace kvorum::maintenance::archive

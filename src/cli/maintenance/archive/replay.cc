@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 
+#include "base/time_text.h"
 #include "cli/deadline.h"
 #include "cli/subcommands.h"
 #include "replica/entry_execution.h"

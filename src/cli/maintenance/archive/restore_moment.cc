@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/time_text.h"
 #include "cli/deadline.h"
 #include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/replay.h"

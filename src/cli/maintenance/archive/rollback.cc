@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/check.h"
+#include "base/time_text.h"
 #include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/replayed_copy.h"
 #include "cli/maintenance/subcommands.h"

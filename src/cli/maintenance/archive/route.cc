@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "base/time_text.h"
+
 namespace kvorum::maintenance::archive {
 namespace {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "base/time_text.h"
 #include "cli/deadline.h"
-#include "cli/maintenance/contents.h"
 #include "net/fd.h"
 #include "node/recovery/restore.h"
 #include "replica/backup_stream.h"

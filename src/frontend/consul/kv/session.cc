@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/time_text.h"
 #include "client/registry/record.h"
 #include "frontend/consul/json.h"
 #include "frontend/consul/request.h"
