@@ -22,6 +22,7 @@ GAPS_MIB_MAX = 32  # half of it
 LEAST_FREE_MIB = 8
 SETTLING_SECONDS = 15
 RECOVERY_SECONDS = 40
+REBUILD_SECONDS = 120
 PROBE = [("SET", "probe", NOISE[:70_000]), ("DEL", "probe")]
 
 
@@ -126,8 +127,18 @@ class Machines(contextlib.ExitStack):
 
     def save(self):
         for node in self.nodes:
-            with harness.Client(node.port, timeout=120) as client:
+            with self.unless_rebuilt(node), harness.Client(node.port, timeout=120) as client:
                 client.pipeline([("SAVE",)])
+
+    @contextlib.contextmanager
+    def unless_rebuilt(self, node):
+        """The smallest member may fall behind, and have no room for a snapshot beside its store. It
+        then serves nobody until it is rebuilt, which check_recovery() waits for."""
+        try:
+            yield
+        except OSError:
+            if node is not self.nodes[0] or "gives up its store" not in node.whole_log():
+                raise
 
     def forget_peaks(self):
         for node in self.nodes:
@@ -185,7 +196,12 @@ class Machines(contextlib.ExitStack):
             raise Fault("FLUSHALL fails")
         first = self.node
         for self.node in [*(node for node in self.nodes if node is not first), first]:
-            self.disconnect()
-            writes = [("SET", "probe", os.urandom(1000)), ("DEL", "probe")]
-            if (replies := self.insist(writes, "SET after FLUSHALL")) != ["OK", 1]:
+            replies = harness.wait_until(self.try_writes, "a rebuild", REBUILD_SECONDS, 0.2)
+            if replies != ["OK", 1]:
                 raise Fault(f"SET and DEL after FLUSHALL: {replies}")
+
+    def try_writes(self):
+        self.disconnect()
+        writes = [("SET", "probe", os.urandom(1000)), ("DEL", "probe")]
+        with self.unless_rebuilt(self.node):
+            return self.insist(writes, "SET after FLUSHALL")
