@@ -52,7 +52,7 @@ struct CoreOptions {
   // nothing else is.
   size_t tail_bytes_max = 128 << 20;
   // Below this feature level, the only proposal that is taken is a configuration that reaches it.
-  FeatureLevel level_floor;
+  FeatureLevel level_floor = {};
   size_t committed_bytes_max = 1 << 20;  // entries in one Ready::committed; at least one entry
 };
 

@@ -122,7 +122,6 @@ class Node {
   storage::StoreStats measure_disk();
   void maintain_disk();
   void become_ready();
-  bool awaits_level() const;
   bool caught_up() const;
   void begin_to_load();
   void tell_progress();

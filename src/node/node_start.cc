@@ -36,16 +36,11 @@ void warn_of_hidden_databases(storage::Store& store, const Config& config) {
 
 }  // namespace
 
-// A node that joins has no level yet, and a read-only node cannot store a higher one.
-bool Node::awaits_level() const {
-  return !state_.feature_level.load().is_served() && !state_.joining() && !state_.read_only.load();
-}
-
 // Whether clients may be served. A single node must be the leader and have applied its whole log. A
 // member of a cluster must have applied what it knew to be committed; everything else waits for a
 // leader.
 bool Node::caught_up() const {
-  if (state_.applied_index.load() < replayed_to_.value() || awaits_level()) return false;
+  if (state_.applied_index.load() < replayed_to_.value() || state_.awaits_level()) return false;
   const bool alone = !state_.has_peers.load() && (!folder_.joined() || state_.leader.load());
   if (!alone) return true;
   return services_->topology()->leads() && state_.lease_until_ns.load() != 0 &&
@@ -116,7 +111,7 @@ void Node::begin_to_load() {
 
 void Node::tell_progress() {
   if (state_.has_peers.load() && state_.applied_index.load() >= replayed_to_.value() &&
-      awaits_level()) {
+      state_.awaits_level()) {
     if (!state_.loading.await_level()) return;
     log_warning("{}", replica::kAwaitsLevel);
     return notify_service_manager("READY=1");  // so that the operator can start the next member

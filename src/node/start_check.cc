@@ -218,8 +218,9 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
   if (const auto data = DataFolder::inspect(config.node.data_dir);
       data && data->lacks_level(kFeatureLevelFloor)) {
     problems.warnings.push_back(fmt::format(
-        "the data in {} are from a release before 1.1.0, so there is no rolling upgrade and no "
-        "rollback: stop all members before you start this version, or upgrade to 1.1.0 first",
+        "the data in {} are below feature level 11, so there is no rolling upgrade and no "
+        "rollback: stop all members before you start this version, or first let 1.1.0 raise the "
+        "level",
         config.node.data_dir));
   }
   note(examine_redis_files(config));

@@ -15,8 +15,8 @@
 namespace kvorum::replica {
 
 inline constexpr std::string_view kAwaitsLevel =
-    "the data are from a release before 1.1.0, and are served once a majority of the voters runs "
-    "1.1.0 or later: upgrade and start the other members";
+    "the data are below feature level 11, and are served once the leader and a majority of the "
+    "voters run this version: upgrade and start the other members";
 
 class Loading {
  public:

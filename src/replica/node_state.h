@@ -155,6 +155,10 @@ struct NodeState {
   // keys and users are not the cluster's. Set by the node at its start, and cleared by the applier.
   std::atomic<uint64_t> joining_id{0};
   bool joining() const { return joining_id.load() != 0; }
+  // A node that joins has no level yet, and a read-only node cannot store a higher one.
+  bool awaits_level() const {
+    return !feature_level.load().is_served() && !joining() && !read_only.load();
+  }
   // Set by the node at its start.
   Loading loading;
   // Written by these ports: they are reading their keys for the first time.

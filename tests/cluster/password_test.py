@@ -215,7 +215,8 @@ class Passwords(unittest.TestCase):
         for name, node in zip(MEMBERS, nodes):
             (self.cluster.folder / "cluster" / name).rename(node.folder / "data")
             node.extra += ["--join", ",".join(each.address for each in nodes)]
-        first = nodes[0].launch()
+        first = nodes[0]
+        first.launch()
         harness.wait_until(lambda: "upgrade and start" in first.log(), "it waits for the others")
         self.assertRegex(replies(first, ("CONFIG", "GET", "port"))[0], "^NOAUTH")
         for node in nodes[1:]:

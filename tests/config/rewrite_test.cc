@@ -52,8 +52,8 @@ TEST(EditYaml, LeavesAValueAloneThatIsAlreadySet) {
 }
 
 TEST(EditYaml, WritesALimitThatWasSetToItsDefault) {
-  EXPECT_EQ(edit("", {{"storage.max_value_bytes", "512mb"}, {"log.level", "info"}}),
-            "storage:\n  max_value_bytes: 512MiB\n");
+  EXPECT_EQ(edit("", {{"scripts.max_memory_bytes", "1gb"}, {"log.level", "info"}}),
+            "scripts:\n  max_memory_bytes: 1GiB\n");
 }
 
 TEST(EditYaml, PutsANewOptionAfterItsCommentedDefault) {

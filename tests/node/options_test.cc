@@ -291,7 +291,7 @@ void held_feature_level(Running&) {
   NodeHarness harness(1, [](Config& config) { config.raft.hold_feature_level = true; });
   TestClient client(harness);
   auto is_old = [&] {
-    return client.run("INFO", "raft").text.find("raft_feature_level:0\r") != std::string::npos;
+    return client.run("INFO", "raft").text.find("raft_feature_level:11\r") != std::string::npos;
   };
   EXPECT_TRUE(is_old());
   EXPECT_EQ(client.text("CONFIG", "SET", "raft.hold_feature_level", "no"), "OK");

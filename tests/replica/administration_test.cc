@@ -17,10 +17,13 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
+const std::string kFloorWord = fmt::to_string(kFeatureLevelFloor);
+
 raft::Core make_core(const std::vector<uint64_t>& voters) {
   raft::CoreOptions options;
   options.id = raft::NodeId(1);
   raft::Recovered nothing;
+  nothing.snapshot.configuration.level = kFeatureLevelFloor;
   for (uint64_t id : voters) {
     nothing.snapshot.configuration.voters.emplace_back(id);
     nothing.snapshot.configuration.members.push_back(
@@ -72,7 +75,7 @@ struct AdministrationTest : testing::Test {
 
 TEST_F(AdministrationTest, AddsALearnerAndSaysSoWhenItIsCommitted) {
   settle();
-  begin({"add", "2", "host2:1", "host2:2"});
+  begin({"add", "2", "host2:1", "host2:2", kFloorWord});
   EXPECT_THAT(answers, IsEmpty());
   settle();
   settle();
@@ -84,7 +87,7 @@ TEST_F(AdministrationTest, AddsALearnerAndSaysSoWhenItIsCommitted) {
 TEST_F(AdministrationTest, OrdersAClientsRequestBehindAllChangesOfTheUsers) {
   const auto add = [this](uint64_t users_version) {
     administration.begin(
-        decode_admin_request({"add", "2", "host2:1", ""}), true, 1000,
+        decode_admin_request({"add", "2", "host2:1", "", kFloorWord}), true, 1000,
         [this](bool, std::string text) { answers.push_back(std::move(text)); }, users_version);
     settle();
     settle();
@@ -103,7 +106,7 @@ TEST_F(AdministrationTest, OrdersAClientsRequestBehindAllChangesOfTheUsers) {
 
 TEST_F(AdministrationTest, AddingAMemberAgainChangesItsAddress) {
   settle();
-  begin({"add", "1", "elsewhere:1", ""});
+  begin({"add", "1", "elsewhere:1", "", kFloorWord});
   settle();
   settle();
   EXPECT_THAT(answers, ElementsAre("+OK"));
@@ -113,7 +116,7 @@ TEST_F(AdministrationTest, AddingAMemberAgainChangesItsAddress) {
 
 TEST_F(AdministrationTest, RefusesAnAddressThatAnotherMemberHas) {
   settle();
-  begin({"add", "2", "host1:1", ""});
+  begin({"add", "2", "host1:1", "", kFloorWord});
   settle();
   ASSERT_EQ(answers.size(), 1u);
   EXPECT_THAT(answers[0], HasSubstr("has the peer address host1:1 already"));
@@ -124,7 +127,7 @@ TEST_F(AdministrationTest, RefusesWhatIsNoAddress) {
   for (const std::string& address :
        {std::string("a b:1"), std::string("a:1\n9 b:1"), std::string(600, 'a')}) {
     answers.clear();
-    begin({"add", "2", address, ""});
+    begin({"add", "2", address, "", kFloorWord});
     settle();
     EXPECT_THAT(answers, ElementsAre("-ERR an address of a node is host:port"));
   }
@@ -133,7 +136,7 @@ TEST_F(AdministrationTest, RefusesWhatIsNoAddress) {
 TEST_F(AdministrationTest, AddsAMemberOnceHoweverOftenItAsks) {
   settle();
   for (int i = 0; i < 2; ++i) {
-    begin({"add", "2", "host2:1", "host2:2"});
+    begin({"add", "2", "host2:1", "host2:2", kFloorWord});
     settle();
     settle();
   }
@@ -143,7 +146,7 @@ TEST_F(AdministrationTest, AddsAMemberOnceHoweverOftenItAsks) {
 
 TEST_F(AdministrationTest, NoRequestBringsBackANodeThatWasRemoved) {
   settle();
-  const AdminWords request{"add", "2", "host2:1", ""};
+  const AdminWords request{"add", "2", "host2:1", "", kFloorWord};
   begin(request);
   settle();
   settle();
@@ -151,7 +154,7 @@ TEST_F(AdministrationTest, NoRequestBringsBackANodeThatWasRemoved) {
   // This one waits for the removal.
   begin(request);
   for (int i = 0; i < 3; ++i) settle();
-  begin({"add", "2", "elsewhere:1", ""});
+  begin({"add", "2", "elsewhere:1", "", kFloorWord});
   settle();
   const std::string refusal = "-" + removed_before(raft::NodeId(2));
   EXPECT_THAT(answers, ElementsAre("+OK", "+OK", refusal, refusal));
@@ -192,7 +195,7 @@ TEST_F(AdministrationTest, RefusesToRemoveTheOnlyVoterOrAStranger) {
 
 TEST_F(AdministrationTest, WaitsForALearnerThatDoesNotAnswerAndSaysWhy) {
   settle();
-  begin({"add", "2", "host2:1", ""});
+  begin({"add", "2", "host2:1", "", kFloorWord});
   settle();
   settle();
   answers.clear();
@@ -209,8 +212,8 @@ TEST_F(AdministrationTest, WaitsForALearnerThatDoesNotAnswerAndSaysWhy) {
 
 TEST_F(AdministrationTest, TwoChangesAtOnceHappenOneAfterTheOther) {
   settle();
-  begin({"add", "2", "host2:1", ""});
-  begin({"add", "3", "host3:1", ""});
+  begin({"add", "2", "host2:1", "", kFloorWord});
+  begin({"add", "3", "host3:1", "", kFloorWord});
   for (int i = 0; i < 4; ++i) settle();
   EXPECT_THAT(answers, ElementsAre("+OK", "+OK"));
   EXPECT_EQ(core.configuration().learners.size(), 2u);
@@ -220,7 +223,7 @@ TEST_F(AdministrationTest, TwoChangesAtOnceHappenOneAfterTheOther) {
 struct GrowingTest : AdministrationTest {
   void add_learners(uint64_t first, uint64_t last) {
     for (uint64_t id = first; id <= last; ++id) {
-      begin({"add", std::to_string(id), fmt::format("host{}:1", id), ""});
+      begin({"add", std::to_string(id), fmt::format("host{}:1", id), "", kFloorWord});
     }
     for (uint64_t id = first; id <= last; ++id) settle();
     settle();
@@ -322,12 +325,12 @@ TEST_F(ThreeVotersTest, RefusesARemovalThatLeavesNoLiveMajorityAndNamesTheDeadMe
 }
 
 TEST_F(ThreeVotersTest, ASuccessorTakesThePlaceOfASilentVoter) {
-  begin({"add", "4", "host3:1", ""});
+  begin({"add", "4", "host3:1", "", kFloorWord});
   pass(1);
   EXPECT_THAT(answers, ElementsAre(HasSubstr("node 3 has the peer address host3:1 already")));
   pass_with({2}, 20);
-  begin({"add", "4", "host3:1", ""});
-  begin({"add", "5", "host5:1", ""});
+  begin({"add", "4", "host3:1", "", kFloorWord});
+  begin({"add", "5", "host5:1", "", kFloorWord});
   pass_with({2, 4, 5}, 30);
   EXPECT_THAT(learners(), ElementsAre(4, 5)) << "a successor is not promoted as one of a pair";
   pass_with({2, 4, 5}, 100);
@@ -338,7 +341,7 @@ TEST_F(ThreeVotersTest, ASuccessorTakesThePlaceOfASilentVoter) {
 
 TEST_F(ThreeVotersTest, ASuccessorThatDoesNotAnswerReplacesNobody) {
   pass_with({2}, 20);
-  begin({"add", "4", "host3:1", ""});
+  begin({"add", "4", "host3:1", "", kFloorWord});
   pass_with({2}, 200);
   EXPECT_THAT(voters(), ElementsAre(1, 2, 3));
 }
@@ -380,7 +383,7 @@ TEST_F(GrowingTest, TheFeatureLevelRisesOnceEveryMemberSupportsIt) {
   settle();
   add_learners(2, 2);
   pass(30);
-  EXPECT_EQ(core.configuration().level, FeatureLevel(0));
+  EXPECT_EQ(core.configuration().level, kFeatureLevelFloor);
   EXPECT_EQ(administration.level_held_back_by(), raft::NodeId(2));
   ASSERT_FALSE(notes.empty());
   administration.reported(raft::NodeId(2), {"level", notes.back()[1], "1000"});
@@ -401,7 +404,7 @@ TEST_F(GrowingTest, AnOperatorHoldsTheFeatureLevel) {
   administration.hold_feature_level(true);
   settle();
   pass(30);
-  EXPECT_EQ(core.configuration().level, FeatureLevel(0));
+  EXPECT_EQ(core.configuration().level, kFeatureLevelFloor);
   administration.hold_feature_level(false);
   pass(30);
   EXPECT_EQ(core.configuration().level, kFeatureLevelMax);

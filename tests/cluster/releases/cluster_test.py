@@ -73,7 +73,9 @@ class KilledCluster(StoredCase):
                 self.check_waits_for_a_majority(nodes[0])
             nodes[1].launch()
             leader = cluster.wait_leader()
-            harness.wait_until(lambda: leader.call("DBSIZE") > 0, "a majority serves")
+            harness.wait_until(
+                lambda: leader.call("DBSIZE"), "a majority serves", ignore=harness.ReplyError
+            )
             nodes[2].start()
             self.check_members(cluster, level, expected)
             self.assertEqual({node.status().get("feature_level") for node in nodes}, {int(FLOOR)})

@@ -186,6 +186,9 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
        subscribes_to(is_watch_channel, session, call))) {
     return loading.refusal(node_.state.applied_index.load(), node_.clock.monotonic());
   }
+  // A node that began by joining is ready before it learns the level.
+  if (node_.state.awaits_level() && !has_flag(spec, command::kFlagLoading))
+    return fmt::format("LOADING {}", replica::kAwaitsLevel);
   if (std::string why = replica::level_refusal(spec, call.args, node_.state); !why.empty())
     return why;
   if (node_.state.read_only.load(std::memory_order_relaxed) &&
