@@ -336,6 +336,7 @@ void Node::make_loops() {
       new NodeServices{clock_, state_, table_, history_table_, settings_, *store_, *raft_,
                        *snapshotter_, *peers_, loops_, *long_reads_, identity_,
                        [this](ShutdownMode mode) { stop(mode); }, FailedLogins(random_u64())});
+  services_->settings_progress.began_below_floor = state_.awaits_level();
   services_->registry_prefixes = registry_prefixes_of(config_);
   services_->archive_feed = archive_feed_.get();
   services_->backup_writer = backup_writer_.get();

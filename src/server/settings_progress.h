@@ -17,6 +17,9 @@ constexpr ReportForm report_form_of(FeatureLevel level) {
 
 struct SettingsProgress {
   std::atomic<ReportForm> reported{ReportForm::kNone};
+  // Then each member has had its own options, and only the separate commands keep the passwords of
+  // all. Set before the loops start.
+  bool began_below_floor = false;
   // A CONFIG SET below FeatureLevel::has_settings() is newer than the node's options.
   std::atomic<bool> has_legacy_change{false};
   std::atomic<uint64_t> saves{0};  // how often the node has saved or loaded its users

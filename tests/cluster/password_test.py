@@ -222,7 +222,9 @@ class Passwords(unittest.TestCase):
         for node in nodes[1:]:
             node.launch()
         for node in nodes:
-            harness.wait_until(lambda: "NOAUTH" in replies(node, ("GET", "k"))[0], "it is closed")
+            harness.wait_until(
+                lambda: "NOAUTH" in replies(node, ("GET", "k"))[0], "it is closed", ignore=OSError
+            )
         harness.wait_until(lambda: replies(first, ("AUTH", "a"), OBSERVER)[1] == "OK", "it writes")
         for node in nodes:
             harness.wait_until(lambda: replies(node, ("AUTH", "b")) == ["OK"], "both are known")

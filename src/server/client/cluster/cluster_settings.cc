@@ -65,7 +65,8 @@ void ClusterSettings::send(const command::Settings& wanted, const Session* sessi
     if (!level.has_settings()) {
       commands = earlier_commands(node, view, joins_, wanted);
     } else if (!command::SettingsLedger::read(view).knows(report.node) &&
-               (progress.reported.load() != ReportForm::kNone || has_earlier_start(node, view))) {
+               (progress.began_below_floor || progress.reported.load() != ReportForm::kNone ||
+                has_earlier_start(node, view))) {
       commands = earlier_commands(node, view, joins_, {});
     }
   });
