@@ -83,6 +83,7 @@ void check_message(const std::vector<std::string>& words) {
     CHECK(message.error().message.find_first_of("\r\n") == std::string::npos);
     return;
   }
+  if (words[0] == "publish") return;  // it is only received, and its content is dropped
   const std::string bytes = encode(*message);
   FrameReader reader({bytes.size(), words.size()});
   auto frame = reader.next(bytes);

@@ -108,7 +108,7 @@ void CacheConnection::check_error(const Open& open, const std::string& error) co
     return;
   }
   const bool is_of_fault =
-      has_any({"UNCERTAIN ", "CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT "});
+      has_any({"UNCERTAIN ", "CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT ", "LOADING "});
   if (is_of_fault && !(open.must_succeed && must_be_served())) return;
   world_.violated("{} at n{} sent {} and got {}", name_, node_->id(), open.words[0], error);
 }

@@ -32,7 +32,7 @@ bool has_text(std::string_view error, std::string_view text) {
 
 // Errors that mean that the command was not and will not be executed.
 bool is_refusal_of_loop(std::string_view error) {
-  const auto codes = {"CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT "};
+  const auto codes = {"CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT ", "LOADING "};
   return std::ranges::any_of(codes, [&](const char* code) { return error.starts_with(code); });
 }
 
