@@ -128,6 +128,7 @@ class Simulation {
   Node* leader();
   // The leader's configuration; empty if there is no leader.
   raft::Configuration configuration();
+  FeatureLevel first_level() const { return first_level_; }
   bool is_member(const Node& node);
   // True for a member that must serve its clients, because no incident prevents it.
   bool is_healthy_member(const Node& node);

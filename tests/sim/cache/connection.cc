@@ -107,8 +107,7 @@ void CacheConnection::check_error(const Open& open, const std::string& error) co
       is_lost_rider(error, *node_, open.snapshots)) {
     return;
   }
-  const bool is_of_fault =
-      has_any({"UNCERTAIN ", "CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT ", "LOADING "});
+  const bool is_of_fault = has_any({"UNCERTAIN "}) || is_refusal_of_loop(error, simulation_);
   if (is_of_fault && !(open.must_succeed && must_be_served())) return;
   world_.violated("{} at n{} sent {} and got {}", name_, node_->id(), open.words[0], error);
 }

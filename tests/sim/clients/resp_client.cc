@@ -30,13 +30,13 @@ bool has_text(std::string_view error, std::string_view text) {
   return error.find(text) != std::string_view::npos;
 }
 
-// Errors that mean that the command was not and will not be executed.
-bool is_refusal_of_loop(std::string_view error) {
-  const auto codes = {"CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT ", "LOADING "};
+}  // namespace
+
+bool is_refusal_of_loop(std::string_view error, const Simulation& simulation) {
+  if (error.starts_with("LOADING ")) return !simulation.first_level().is_served();
+  const auto codes = {"CLUSTERDOWN ", "TRYAGAIN ", "NOSPACE ", "EXECABORT "};
   return std::ranges::any_of(codes, [&](const char* code) { return error.starts_with(code); });
 }
-
-}  // namespace
 
 bool is_lost_rider(std::string_view error, Node& node, uint64_t snapshots) {
   return has_text(error, "the writes around this read") && node.store().replacements() > snapshots;
@@ -150,7 +150,9 @@ void RespClient::take_error(const Open& open, const std::string& error) {
                        has_text(error, "because of previous errors") ||
                        (command == "EXEC" && !queued_) || has_text(error, "its reply is lost") ||
                        is_lost_rider(error, node_, open.snapshots);
-  if (!excused && !uncertain && !is_refusal_of_loop(error)) violated(open, "it got " + error);
+  if (!excused && !uncertain && !is_refusal_of_loop(error, simulation_)) {
+    violated(open, "it got " + error);
+  }
   if (!excused && open.must_succeed && !ended_ && simulation_.resp_clients().must_serve(node_)) {
     violated(open, "it fails without a fault: " + error);
   }

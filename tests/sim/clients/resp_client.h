@@ -37,6 +37,9 @@ struct RespRequest {
   std::function<void()> unknown = [] {};
 };
 
+// Errors that mean that the command was not and will not be executed.
+bool is_refusal_of_loop(std::string_view error, const Simulation& simulation);
+
 // Whether a read has failed because a snapshot skipped the batch that it rode with. `snapshots`:
 // how many the node had installed when the read was sent.
 bool is_lost_rider(std::string_view error, Node& node, uint64_t snapshots);

@@ -21,7 +21,12 @@ constexpr int64_t kDay = int64_t{24} * 3600 * kSecond;
 // Entries are small here, but some must still be executed in parts.
 constexpr uint64_t kPartWeight = 1000;
 
-void publish_checkpoint(const storage::AppliedState& applied, replica::NodeState& state) {
+void publish_checkpoint(const storage::AppliedState& applied, raft::NodeId id,
+                        replica::NodeState& state) {
+  state.feature_level.store(applied.configuration->level);
+  if (raft::find_member(applied.configuration->members, id) == nullptr) {
+    state.joining_id.store(id.value());
+  }
   state.checkpoint_index.store(applied.applied.index.value());
   state.key_count.store(applied.key_count);
   state.expiring_count.store(applied.expiring_count);
@@ -193,7 +198,7 @@ void Node::open_stages() {
   recovered.defends_ms = promise_.begin_run(options_.core, clock_.monotonic());
   if (simulation_.mutation() == Mutation::kForgetPromise) recovered.defends_ms = 0;
   replica::NodeState& state = stages->state;
-  publish_checkpoint(applied, state);
+  publish_checkpoint(applied, id_, state);
   if (diverged_) state.rebuild_from.store(std::max<uint64_t>(1, applied.applied.index.value()));
   // The other values are only reported when they are watched.
   state.disk_low.store(disk_low_);

@@ -22,7 +22,8 @@ constexpr Time kStepDelayMax = kMillisecond / 5;
 // During the faults, the thread of a loop sometimes loses its processor.
 constexpr Time kLongStepDelayMax = 20 * kMillisecond;
 
-// Options that would evict the keys of other workloads. No other member agrees with them.
+// Options that would evict the keys of other workloads. No other member agrees with them. Below
+// level 12, one member's edit is enough, as it is at the first start after that level.
 void add_stray_options(World& world, const Node& node, Config& config) {
   const uint64_t bytes = 100 + node.id().value();
   if (world.one_in(2)) config.cache.max_bytes = bytes;
@@ -38,8 +39,10 @@ Config config_of_loops(Simulation& simulation, const Node& node) {
   config.storage.cache_bytes = uint64_t{1} << 30;
   // Then events are dropped, and blocked clients depend on the history or on the report of a gap.
   if (world.one_in(4)) config.watch.event_queue_size = 1;
-  if (simulation.cache_clients() != nullptr && simulation.configuration().voters.size() >= 3)
+  if (simulation.cache_clients() != nullptr && simulation.configuration().voters.size() >= 3 &&
+      simulation.first_level().has_settings()) {
     add_stray_options(world, node, config);
+  }
   return config;
 }
 
