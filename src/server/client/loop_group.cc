@@ -8,7 +8,7 @@
 #include "server/channel/bundle.h"
 #include "server/channel/channel.h"
 #include "server/client/cluster/scatter_gather.h"
-#include "server/client/messages/message_exchange.h"
+#include "server/client/delivery/message_exchange.h"
 
 namespace kvorum::server {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/channel/channel.h"
+#include "server/client/delivery/message_exchange.h"
 #include "server/client/loops.h"
-#include "server/client/messages/message_exchange.h"
 #include "server/peer_services.h"
 #include "server/reads/local_reader.h"
 #include "state/keyspace.h"

@@ -17,7 +17,7 @@
 #include "server/client/cluster/dead_reporters.h"
 #include "server/client/cluster/scatter_gather.h"
 #include "server/client/cluster/subscriber_reports.h"
-#include "server/client/messages/publisher.h"
+#include "server/client/delivery/publisher.h"
 #include "server/writes/own_writes.h"
 
 namespace kvorum::server {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/delivery/message_exchange.h"
 #include "server/client/loops.h"
-#include "server/client/messages/message_exchange.h"
 #include "server/client/text.h"
 #include "server/watch/watch_channel.h"
 

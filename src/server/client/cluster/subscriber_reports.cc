@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "net/connection.h"
+#include "server/client/delivery/message_exchange.h"
 #include "server/client/loops.h"
-#include "server/client/messages/message_exchange.h"
 
 namespace kvorum::server {
 

@@ -10,7 +10,6 @@
 #include "server/client/introspection/monitors.h"
 #include "server/client/text.h"
 #include "server/client/users/affected_requests.h"
-#include "server/client/users/users.h"
 #include "server/client/waiting/move_chains.h"
 #include "server/client_memory.h"
 #include "server/session/authentication.h"
@@ -137,9 +136,7 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (const auto held = gate_.admit(session, call)) return *held;
   call.args = qualified_.set(*call.spec, args, database_of(session));
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
-  if (logs_in(call) || users_.logs_in_by_setting(session, *call.spec, args)) {
-    if (const auto held = admission_.before_login(session, {call.spec, args})) return *held;
-  }
+  if (const auto held = gate_.pace_login(session, {call.spec, args})) return *held;
   if (is_write(*call.spec) && !is_blocking(*call.spec, args)) {
     moves_.note_write(session, *call.spec, call.args);
   }
@@ -172,13 +169,7 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   }
   if (!error.empty()) return error;
   const CommandSpec& spec = *call.spec;
-  if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session) &&
-      !users_.logs_in_by_setting(session, spec, call.args)) {
-    return std::string(kLoginRequired);
-  }
-  if ((may_watch(spec) || has_flag(spec, command::kFlagBlocking)) && has_lapsed_login(session)) {
-    return std::string(kLoginRequired);
-  }
+  if (gate_.needs_login(session, call)) return std::string(kLoginRequired);
   const replica::Loading& loading = node_.state.loading;
   const bool replays = loading.active() && !waits_without_deadline(session, call);
   if ((replays || (loading.prepares() && !session.port->prepares)) &&
@@ -227,10 +218,7 @@ std::optional<Verdict> Dispatcher::hold_watch(Session& session, const Call& call
   if (!waits_without_deadline(session, call)) return std::nullopt;
   session.deadlines.note_progress();
   if (node_.state.loading.active()) return admission_.until_end_of_replay(session);
-  if (users_.are_preliminary() && session.input.command_end > session.read_point.granted_to) {
-    return admission_.until_read_point(session, call);
-  }
-  return std::nullopt;
+  return gate_.await_users(session, call);
 }
 
 bool Dispatcher::paused(const Session& session, const Call& call) const {

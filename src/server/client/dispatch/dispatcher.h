@@ -29,14 +29,13 @@ class Dispatcher {
     Transactions& transactions;
     LocalCommands& locals;
   };
-  Dispatcher(LoopContext& context, Answers& answers, Admission& admission, Users& users,
+  Dispatcher(LoopContext& context, Answers& answers, Admission& admission, UserGate& gate,
              Monitors& monitors, MoveChains& moves, const Routes& routes)
       : node_(context.node),
         stats_(context.stats),
         answers_(answers),
         admission_(admission),
-        users_(users),
-        gate_(context.node, answers, admission, users),
+        gate_(gate),
         monitors_(monitors),
         moves_(moves),
         to_(routes),
@@ -66,8 +65,7 @@ class Dispatcher {
   LoopStats& stats_;
   Answers& answers_;
   Admission& admission_;
-  Users& users_;
-  UserGate gate_;
+  UserGate& gate_;
   Monitors& monitors_;
   MoveChains& moves_;
   const Routes to_;

@@ -54,6 +54,7 @@ RequestProcessor::RequestProcessor(const Parts& parts)
       settings_(parts.cluster.settings()),
       answers_(context_, users_, parts.monitors, tracking_),
       admission_(context_, scheduler_, parts.read_points, users_, answers_),
+      gate_(context_.node, answers_, admission_, users_),
       short_reads_(context_, reader_, answers_),
       locals_(parts.loop, parts.cluster.parts(), users_, answers_),
       pipelining_(context_, answers_, short_reads_, writes_, tracking_, parts.blocked_writes,
@@ -64,13 +65,13 @@ RequestProcessor::RequestProcessor(const Parts& parts)
                       parts.blocked_writes, writing_scripts_),
       script_commands_(context_, answers_, admission_, short_reads_, writes_, pipelining_,
                        read_commands_, write_commands_, writing_scripts_),
-      rider_answers_(context_, answers_, short_reads_, users_, tracking_),
+      rider_answers_(context_, answers_, short_reads_, gate_, tracking_),
       transaction_replies_(context_.node, answers_, locals_, tracking_),
       queued_replies_(context_, scheduler_, answers_, locals_, rider_answers_, transaction_replies_,
                       tracking_, writing_scripts_),
       transactions_(context_, answers_, short_reads_, writes_, pipelining_, transaction_replies_,
                     queued_replies_, users_, tracking_, parts.blocked_writes),
-      dispatcher_(context_, answers_, admission_, users_, parts.monitors,
+      dispatcher_(context_, answers_, admission_, gate_, parts.monitors,
                   parts.blocked_writes.chains(),
                   {read_commands_, write_commands_, script_commands_, transactions_, locals_}) {}
 
@@ -270,13 +271,6 @@ OpenRequest RequestProcessor::end_hold_up(Session& session) {
   return queue.pop();
 }
 
-// For a command with qualified keys that was checked against earlier users.
-bool RequestProcessor::may_still_run(const Session& session, const Call& call) const {
-  return !session.closing && !must_authenticate(session) &&
-         !users_.check(session, *call.spec, command::shown_command(*call.spec, call.args),
-                       session.database);
-}
-
 void RequestProcessor::long_read_done(Session& session, LongRead& read) {
   end_hold_up(session);
   // A planned stop has left it without a reply, so a script must not write either.
@@ -288,7 +282,7 @@ void RequestProcessor::long_read_done(Session& session, LongRead& read) {
     const QueuedCommand& command = read.commands.commands.front();
     const std::vector<std::string_view> args(command.args.begin(), command.args.end());
     if (read.commands.scripts.wants_to_write && session.account != read.account &&
-        !may_still_run(session, {command.spec, args})) {
+        !gate_.may_still_write(session, {command.spec, args})) {
       answers_.refuse(session, {command.spec, args},
                       "NOPERM the user's permissions have changed; nothing was written");
     } else if (read.commands.scripts.wants_to_write) {
@@ -298,7 +292,7 @@ void RequestProcessor::long_read_done(Session& session, LongRead& read) {
     }
     if (session.requests.is_blocked()) {
       note_blocked(session, *command.spec, args);
-      if (!may_still_run(session, {command.spec, args}))
+      if (!gate_.may_still_write(session, {command.spec, args}))
         scheduler_.cancel(session, Cancel::kPermissionsLost);
     }
   }

@@ -62,7 +62,6 @@ class RequestProcessor {
   void count_memory(Session& session);
   void after_reply(Session& session);
   OpenRequest end_hold_up(Session& session);
-  bool may_still_run(const Session& session, const Call& call) const;
 
   LoopContext& context_;
   Scheduler& scheduler_;
@@ -80,6 +79,7 @@ class RequestProcessor {
   WritingScripts writing_scripts_;
   Answers answers_;
   Admission admission_;
+  UserGate gate_;
   ShortReads short_reads_;
   LocalCommands locals_;
   Pipelining pipelining_;

@@ -3,13 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "command/acl/permissions.h"
-#include "command/qualified_command.h"
 #include "server/client/delivery/client_tracking.h"
-#include "server/client/users/users.h"
 #include "server/reads/read_rules.h"
-#include "server/session/authentication.h"
-#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -39,12 +34,8 @@ WriteReply with_error(WriteReply reply, std::string_view error) {
 }  // namespace
 
 std::optional<WriteReply> RiderAnswers::replacement(Session& session, const WriteReply& reply) {
-  // Its login may have turned out to be outdated.
-  if (!is_admitted(session)) return with_error(reply, kLoginRequired);
-  if (session.account->restricted() != nullptr) {
-    if (const std::string error = denial(session, reply); !error.empty()) {
-      return with_error(reply, error);
-    }
+  if (const std::string error = gate_.rider_refusal(session, reply); !error.empty()) {
+    return with_error(reply, error);
   }
   if (!reply.failed) return std::nullopt;
   if (session.consistency == Consistency::kEventual) {
@@ -54,28 +45,6 @@ std::optional<WriteReply> RiderAnswers::replacement(Session& session, const Writ
   }
   return with_error(reply,
                     reply.bytes.starts_with("-CLUSTERDOWN") ? kRiderWithoutLeader : kRiderFailed);
-}
-
-// The read was checked against users that may have been older than the state that it saw.
-std::string RiderAnswers::denial(Session& session, const WriteReply& reply) {
-  const command::Rider& rider = (*reply.riders)[reply.rider];
-  const command::acl::User& user = session.account->user;
-  if (rider.user && rider.user.get() == session.account->in_scripts()) return {};
-  for (size_t number = rider.first; number < rider.end; ++number) {
-    const command::CommandSpec& spec = reply.riders->command(number, args_);
-    const uint32_t database = command::split_key(args_[0]).database;
-    if (const auto denied =
-            users_.check(session, spec, command::shown_command(spec, args_), database)) {
-      users_.note_denial(session, user.name, *denied);
-      return "NOPERM " + denied->text(user.name);
-    }
-    const bool finds_keys = runs_script(spec) || spec.role == command::Role::kListing;
-    if (finds_keys &&
-        !(rider.user && command::acl::covers(user, *rider.user, context_.node.table))) {
-      return "TRYAGAIN the user's permissions have changed; nothing was read, try again";
-    }
-  }
-  return {};
 }
 
 // An eventual read needs no leader. But it must not see the later writes of its connection.

@@ -2,22 +2,22 @@
 #pragma once
 
 #include <optional>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/client/dispatch/short_reads.h"
+#include "server/client/dispatch/user_gate.h"
 
 namespace kvorum::server {
 
 class RiderAnswers {
  public:
-  RiderAnswers(LoopContext& context, Answers& answers, ShortReads& short_reads, Users& users,
+  RiderAnswers(LoopContext& context, Answers& answers, ShortReads& short_reads, UserGate& gate,
                ClientTracking& tracking)
       : context_(context),
         answers_(answers),
         short_reads_(short_reads),
-        users_(users),
+        gate_(gate),
         tracking_(tracking) {}
 
   // What the client gets instead of `reply`, if its batch has failed or its user may no longer read
@@ -27,13 +27,12 @@ class RiderAnswers {
   void account(Session& session, const WriteReply& reply);
 
  private:
-  std::string denial(Session& session, const WriteReply& reply);
   std::optional<WriteReply> read_again(const Session& session, const WriteReply& failed);
 
   LoopContext& context_;
   Answers& answers_;
   ShortReads& short_reads_;
-  Users& users_;
+  UserGate& gate_;
   ClientTracking& tracking_;
   std::vector<std::string_view> args_;
 };

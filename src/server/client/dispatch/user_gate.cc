@@ -2,12 +2,16 @@
 
 #include <algorithm>
 
+#include "command/acl/permissions.h"
+#include "command/qualified_command.h"
+#include "server/client/dispatch/transactions.h"
 #include "server/client/users/hello.h"
 #include "server/client/users/users.h"
 #include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
 #include "server/settings/option_settings.h"
 #include "server/watch/watch_channel.h"
+#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -54,6 +58,56 @@ std::optional<Verdict> UserGate::admit(Session& session, const Call& call) {
   return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
 }
 
+bool UserGate::needs_login(const Session& session, const Call& call) const {
+  const CommandSpec& spec = *call.spec;
+  if (!has_flag(spec, command::kFlagNoAuth) && must_authenticate(session) &&
+      !users_.logs_in_by_setting(session, spec, call.args)) {
+    return true;
+  }
+  return (may_watch(spec) || has_flag(spec, command::kFlagBlocking)) && has_lapsed_login(session);
+}
+
+std::optional<Verdict> UserGate::pace_login(Session& session, const Call& call) {
+  if (!logs_in(call) && !users_.logs_in_by_setting(session, *call.spec, call.args)) {
+    return std::nullopt;
+  }
+  return admission_.before_login(session, call);
+}
+
+std::optional<Verdict> UserGate::await_users(Session& session, const Call& call) {
+  if (!lacks_users(session)) return std::nullopt;
+  return admission_.until_read_point(session, call);
+}
+
+bool UserGate::may_still_write(const Session& session, const Call& call) const {
+  return !session.closing && !must_authenticate(session) &&
+         !users_.check(session, *call.spec, command::shown_command(*call.spec, call.args),
+                       session.database);
+}
+
+// The read was checked against users that may have been older than the state that it saw.
+std::string UserGate::rider_refusal(Session& session, const WriteReply& reply) {
+  if (!is_admitted(session)) return std::string(kLoginRequired);
+  if (session.account->restricted() == nullptr) return {};
+  const command::Rider& rider = (*reply.riders)[reply.rider];
+  const command::acl::User& user = session.account->user;
+  if (rider.user && rider.user.get() == session.account->in_scripts()) return {};
+  for (size_t number = rider.first; number < rider.end; ++number) {
+    const CommandSpec& spec = reply.riders->command(number, args_);
+    const uint32_t database = command::split_key(args_[0]).database;
+    if (const auto denied =
+            users_.check(session, spec, command::shown_command(spec, args_), database)) {
+      users_.note_denial(session, user.name, *denied);
+      return "NOPERM " + denied->text(user.name);
+    }
+    const bool finds_keys = runs_script(spec) || spec.role == Role::kListing;
+    if (finds_keys && !(rider.user && command::acl::covers(user, *rider.user, node_.table))) {
+      return "TRYAGAIN the user's permissions have changed; nothing was read, try again";
+    }
+  }
+  return {};
+}
+
 Verdict UserGate::deny(Session& session, const Call& call, const command::acl::Denial& denial) {
   const std::string& user = session.account->user.name;
   users_.note_denial(session, user, denial);
@@ -65,10 +119,12 @@ Verdict UserGate::deny(Session& session, const Call& call, const command::acl::D
 }
 
 // A read point also shows that the node has the cluster's state.
+bool UserGate::lacks_users(const Session& session) const {
+  return users_.are_preliminary() && session.input.command_end > session.read_point.granted_to;
+}
+
 bool UserGate::must_wait_until_joined(const Session& session, const Call& call) const {
-  if (!users_.are_preliminary() || session.input.command_end <= session.read_point.granted_to) {
-    return false;
-  }
+  if (!lacks_users(session)) return false;
   // Unless the node's own options have a password, there is nothing to compare a login with.
   const bool has_password =
       call.is(Role::kAuth) || (call.is(Role::kHello) && hello_credentials(call.args));

@@ -1,10 +1,10 @@
-#include "server/client/messages/publisher.h"
+#include "server/client/delivery/publisher.h"
 
 #include <utility>
 
+#include "server/client/delivery/message_exchange.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/client/loops.h"
-#include "server/client/messages/message_exchange.h"
 #include "server/watch/watch_channel.h"
 
 namespace kvorum::server {

@@ -1,4 +1,4 @@
-#include "server/client/messages/message_exchange.h"
+#include "server/client/delivery/message_exchange.h"
 
 #include <algorithm>
 #include <utility>

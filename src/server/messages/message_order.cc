@@ -1,4 +1,4 @@
-#include "server/client/messages/message_order.h"
+#include "server/messages/message_order.h"
 
 #include <algorithm>
 #include <chrono>

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/mailbox.h"
-#include "server/client/messages/message_mesh.h"
+#include "server/messages/message_mesh.h"
 
 namespace kvorum::server {
 

@@ -1,4 +1,4 @@
-#include "server/client/messages/topic_filter.h"
+#include "server/messages/topic_filter.h"
 
 #include <algorithm>
 

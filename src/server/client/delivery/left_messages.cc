@@ -1,4 +1,4 @@
-#include "server/client/messages/left_messages.h"
+#include "server/client/delivery/left_messages.h"
 
 #include <utility>
 

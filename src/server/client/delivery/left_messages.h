@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <unordered_map>
 
-#include "server/client/messages/publisher.h"
+#include "server/client/delivery/publisher.h"
 #include "server/session/request_queue.h"
 
 namespace kvorum::server {

@@ -15,8 +15,8 @@
 
 #include "raft/types.h"
 #include "server/channel/link.h"
-#include "server/client/messages/message_order.h"
-#include "server/client/messages/topic_filter.h"
+#include "server/messages/message_order.h"
+#include "server/messages/topic_filter.h"
 
 namespace kvorum::server {
 
