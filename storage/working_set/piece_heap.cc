@@ -175,7 +175,9 @@ void PieceHeap::roll_back() {
 }
 
 void PieceHeap::free_retired(const Piece* piece) {
-  garbage_bytes_ -= bytes_in_memory(*piece);
+  const uint64_t bytes = bytes_in_memory(*piece);
+  CHECK(bytes <= garbage_bytes_, "a piece is freed that no version has retired");
+  garbage_bytes_ -= bytes;
   free(piece);
 }
 

@@ -58,6 +58,8 @@ Version& Versions::prepare() {
 }
 
 void Versions::publish_prepared() {
+  CHECK(published_.empty() || published_.back().version.number < heap_.version(),
+        "two versions have one number");
   spare_.front().version.number = heap_.version();
   Garbage& garbage = published_.empty() ? loose_ : published_.back().garbage;
   heap_.commit(garbage);
@@ -136,6 +138,7 @@ bool Versions::reclaim(size_t more) {
 }
 
 void Versions::keep_changes(uint64_t written, uint64_t frozen) {
+  CHECK(written < frozen && kept_.empty(), "the changes of the last write-back are still kept");
   kept_after_ = written;
   kept_until_ = frozen;
 }
