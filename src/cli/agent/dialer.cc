@@ -53,9 +53,8 @@ Result<Dialed> Dialer::connect(const std::string& avoided) {
       return Dialed{remote_.release(), member, std::move(token)};
     }
     const std::string& message = reply.error().message;
-    const bool is_old = message.starts_with("ERR unknown subcommand");
     if (!message.starts_with(member)) failures += member + ": ";
-    failures.append(is_old ? "it serves no agents yet; upgrade it" : message).append("; ");
+    failures.append(message).append("; ");
     remote_.disconnect();
   }
   failures.resize(failures.size() - 2);

@@ -12,33 +12,21 @@ namespace kvorum::maintenance {
 
 namespace {
 
-struct DnsOption {
-  const char* name;
-  const char* if_absent = nullptr;  // how a node behaves that is too old to have the option
-};
-
-constexpr DnsOption kDnsOptions[] = {
-    {"dns.record_prefix"},
-    {"dns.domain"},
-    {"dns.zones"},
-    {"services.prefix"},
-    {"services.instances", "all"},
-    {"dns.instance_details", "yes"},
-};
+constexpr const char* kDnsOptions[] = {"dns.record_prefix",  "dns.domain",
+                                       "dns.zones",          "services.prefix",
+                                       "services.instances", "dns.instance_details"};
 
 Result<Config> dns_options_of(client::Remote& node) {
   Config config;
-  for (const auto& [name, if_absent] : kDnsOptions) {
+  for (const char* name : kDnsOptions) {
     const auto reply = node.call({"CONFIG", "GET", name});
     if (!reply && reply.error().kind == client::ErrorKind::kDenied) {
       cli::report("the user may not run CONFIG GET, so the default prefixes are assumed");
       break;
     }
     if (!reply) return tl::unexpected(reply.error());
-    const bool is_present = reply->elements.size() == 2;
-    if (!is_present && if_absent == nullptr) return fail("the server has no option {}", name);
-    const std::string value = is_present ? reply->elements[1].text : if_absent;
-    (void)config::find_path(name)->value.parse(config, value);
+    if (reply->elements.size() != 2) return fail("the server has no option {}", name);
+    (void)config::find_path(name)->value.parse(config, reply->elements[1].text);
   }
   return config;
 }

@@ -59,11 +59,11 @@ client::Expected<NodeReport> NodeLink::report(const std::string& name, const Pro
     return tl::unexpected(std::move(error));
   }
   const std::vector<resp::Value>& fields = reply->elements;
-  if (fields.size() < 3 || !replica::is_safe_file_name(fields[0].text)) {
+  if (fields.size() < 4 || !replica::is_safe_file_name(fields[0].text)) {
     return tl::unexpected(client::Error{give_up(kStrangeReply).value()});
   }
   return NodeReport{fields[0].text, fields[1].integer != 0, staleness_of(fields[2]),
-                    fields.size() > 3 && fields[3].integer != 0};
+                    fields[3].integer != 0};
 }
 
 Result<LogBlock> NodeLink::read_log(const std::string& cluster, std::optional<raft::EntryId> after,
@@ -135,9 +135,6 @@ Result<uint64_t> NodeLink::request_scrub(const std::string& cluster, const Patie
 
 Result<StoreReport> NodeLink::store_report(uint64_t scrub, const Patient& patient) {
   const auto reply = ask({"STORE", std::to_string(scrub)}, patient);
-  if (!reply && reply.error().message.ends_with("syntax error")) {
-    return give_up("its version can't verify a stream: upgrade it, or back it up to a folder");
-  }
   if (!reply) return tl::unexpected(reply.error());
   const std::vector<resp::Value>& fields = reply->elements;
   if (fields.size() < 5 || !replica::is_safe_file_name(fields[0].text))
