@@ -47,14 +47,4 @@ std::string CheckState::text() const {
   return fmt::format("{} {}", name_of(health), output.substr(0, kOutputBytesMax));
 }
 
-CheckState health_of(const std::vector<Check>& checks, FindLeaf find) {
-  if (const auto reason = find(kMaintenanceLeaf)) return {Health::kCritical, *reason};
-  CheckState worst;
-  for (const Check& check : checks) {
-    const CheckState state = CheckState::of(check, find(leaf_of(check)));
-    if (state.health > worst.health) worst = state;
-  }
-  return worst;
-}
-
 }  // namespace kvorum::client

@@ -52,9 +52,4 @@ struct CheckState {
   std::string_view output{};
 };
 
-// The value of a leaf of one subject, if it exists.
-using FindLeaf = FunctionRef<std::optional<std::string_view>(std::string_view leaf)>;
-// Maintenance, or else the worst state of the checks.
-CheckState health_of(const std::vector<Check>& checks, FindLeaf find);
-
 }  // namespace kvorum::client

@@ -90,10 +90,6 @@ Status Transport::write(std::string_view bytes, Deadline deadline) {
   return *sent == bytes.size() ? ok() : fail("sending the request timed out");
 }
 
-Result<size_t> Transport::write_some(std::string_view bytes) {
-  return write_until(bytes, now());
-}
-
 Result<size_t> Transport::write_until(std::string_view bytes, Deadline deadline) {
   const size_t all = bytes.size();
   while (!bytes.empty()) {

@@ -26,15 +26,15 @@ class Transport {
   bool certificate_invalid() const;
 
   Status write(std::string_view bytes, Deadline deadline);
-  // Does not wait. If it takes less, the next call must begin with the rest, at the same address.
-  Result<size_t> write_some(std::string_view bytes);
+  // Returns how many bytes were sent before the deadline. If some are left, the next call must
+  // begin with them, at the same address.
+  Result<size_t> write_until(std::string_view bytes, Deadline deadline);
   // Empty if nothing arrives before the deadline. The end of the input is a failure.
   Result<std::string> read(Deadline deadline);
   int fd() const { return fd_.get(); }
 
  private:
   Status handshake(const std::string& host, const Tls& tls, Deadline deadline);
-  Result<size_t> write_until(std::string_view bytes, Deadline deadline);
   // After a call that returned `result` and made no progress: false if the deadline passes before
   // it can be repeated.
   Result<bool> wait_to_repeat(ssize_t result, bool writing, Deadline deadline);

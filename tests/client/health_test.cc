@@ -67,19 +67,13 @@ TEST(Health, AnIdCannotNameAnotherKey) {
   EXPECT_FALSE(HealthPath::parse("web/a/1"));
 }
 
-TEST(Health, IsMaintenanceOrTheWorstState) {
-  const auto health = [](const std::map<std::string_view, std::string_view>& stored) {
-    const auto find = [&](std::string_view leaf) {
-      return stored.contains(leaf) ? std::optional(stored.at(leaf)) : std::nullopt;
-    };
-    const auto details = InstanceDetails::of(R"({"checks":[{"tcp":true},{"ttl_ms":1}]})");
-    return health_of(details.checks, find).text();
-  };
-  EXPECT_EQ(health({}), "critical TTL expired");
-  EXPECT_EQ(health({{"2", "passing"}, {"3", "critical"}}), "passing");
-  EXPECT_EQ(health({{"1", "warning a bit slow"}, {"2", "passing"}}), "warning a bit slow");
-  EXPECT_EQ(health({{"2", "passing"}, {"_maintenance", "upgrade"}}), "critical upgrade");
-  EXPECT_TRUE(health({{"2", "fine"}}).starts_with("critical the state must"));
+TEST(Health, FollowsFromTheKindOfACheckAndItsStoredState) {
+  const auto checks = InstanceDetails::of(R"({"checks":[{"tcp":true},{"ttl_ms":1}]})").checks;
+  EXPECT_EQ(CheckState::of(checks[0], std::nullopt).text(), "passing");
+  EXPECT_EQ(CheckState::of(checks[1], std::nullopt).text(), "critical TTL expired");
+  EXPECT_EQ(CheckState::of(checks[1], "passing").text(), "passing");
+  EXPECT_EQ(CheckState::of(checks[0], "warning a bit slow").text(), "warning a bit slow");
+  EXPECT_TRUE(CheckState::of(checks[1], "fine").text().starts_with("critical the state must"));
 }
 
 }  // namespace

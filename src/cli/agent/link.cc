@@ -42,7 +42,8 @@ void Link::watch() {
 }
 
 Status Link::write_some() {
-  const auto sent = dialed_.transport->write_some(std::string_view(output_).substr(sent_bytes_));
+  const auto sent =
+      dialed_.transport->write_until(std::string_view(output_).substr(sent_bytes_), client::now());
   if (!sent) return tl::unexpected(sent.error());
   sent_bytes_ += *sent;
   if (sent_bytes_ == output_.size()) std::string().swap(output_);

@@ -39,7 +39,6 @@ class LiveRegistry final : private Mirror::Copy {
   void remove(Consumer& consumer);
 
   Registry& registry() { return registry_; }
-  const LocalAccess& access() const { return access_; }
   bool is_loaded() const { return mirror_ && mirror_->is_loaded(); }
   // The registry has a part of a transaction.
   bool is_changing() const { return mirror_ && mirror_->is_loaded() && !mirror_->is_ready(); }
