@@ -8,7 +8,6 @@
 #include <memory>
 
 #include "checks/prober.h"
-#include "client/instance.h"
 
 namespace kvorum::checks {
 
@@ -37,7 +36,6 @@ net::SocketAddress destination_of(const net::SocketAddress& address) {
 
 Result<Settings> Settings::from(const Config::Services& options) {
   Settings settings;
-  settings.prefixes = client::registry_prefixes(options.prefix);
   for (const std::string& text : options.check_networks) {
     const Result<net::IpNetwork> network = net::IpNetwork::parse(text);
     if (!network) return fail("services.check_networks: {}", network.error().message);

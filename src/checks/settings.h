@@ -28,7 +28,6 @@ struct Settings {
   // Judges the address that a connection to `address` would really reach.
   bool allows(const net::SocketAddress& address) const;
 
-  std::vector<std::string> prefixes;
   std::vector<net::IpNetwork> networks;
   std::string ca_file;
   uint32_t probes_max = kProbesMax;
