@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "base/result.h"
 #include "cli/flags.h"
 #include "cli/versions/archived_keys.h"
 
@@ -10,6 +11,9 @@ namespace kvorum::cli {
 
 // Prints "kvorum: <message>" as one line on standard error.
 void report(std::string_view message);
+
+// Reports a failure. Returns 1 for a failure, and otherwise 0.
+int reported_exit_status(const Status& status);
 
 // They return the exit status.
 int run_register(const Arguments& arguments);

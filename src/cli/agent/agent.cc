@@ -209,15 +209,11 @@ int run_agent(const Arguments& arguments) {
   Result<checks::Settings> settings = checks::Settings::unrestricted(options.check_ca_file);
   if (!settings) return flags.refuse(settings.error().message);
   settings->probes_max = kAgentProbesMax;
-  const auto failed = [](const Error& error) {
-    report(error.message);
-    return 1;
-  };
   fork_off_init();
   Result<StateFolder> folder = StateFolder::open(files->data_dir);
-  if (!folder) return failed(folder.error());
+  if (!folder) return reported_exit_status(tl::unexpected(folder.error()));
   Result<SavedState> state = folder->load();
-  if (!state) return failed(state.error());
+  if (!state) return reported_exit_status(tl::unexpected(state.error()));
   if (state->node_name.empty()) state->node_name = consul::agents::machine_host_name();
   if (!files->node_id.empty()) state->node_id = files->node_id;
   options.hosts.push_back(consul::agents::machine_host_name());
@@ -226,7 +222,7 @@ int run_agent(const Arguments& arguments) {
   std::signal(SIGHUP, SIG_DFL);
   Agent agent(options, std::move(*files), std::move(*remote), std::move(*settings),
               std::move(*folder), std::move(*state));
-  if (const Status started = agent.start(); !started) return failed(started.error());
+  if (const Status started = agent.start(); !started) return reported_exit_status(started);
   return agent.run();
 }
 

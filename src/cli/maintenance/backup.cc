@@ -29,6 +29,7 @@ namespace fs = std::filesystem;
 constexpr std::chrono::minutes kBackupPatience{61};
 // Doubles with each failure, up to --every.
 constexpr cli::Millis kFirstRetry{1000};
+constexpr cli::Millis kBasePeriod = std::chrono::hours(24);
 
 struct BackupPlan {
   cli::Millis every{0};
@@ -174,23 +175,6 @@ class BackupSchedule {
   bool may_lack_writes_ = false;  // that is why the node has refused
 };
 
-int run_archive(const std::string& folder, const BackupPlan& plan,
-                const cli::ClientOptions& options) {
-  constexpr cli::Millis kBasePeriod = std::chrono::hours(24);
-  const Status ended =
-      archive::run_archiver({storage::without_trailing_slash(folder), plan.name,
-                             plan.every.count() == 0 ? kBasePeriod : plan.every, plan.keep},
-                            options);
-  if (!ended) cli::report(ended.error().message);
-  return ended ? 0 : 1;
-}
-
-int run_stream(const cli::ClientOptions& options, bool allow_stale) {
-  const Status sent = send_stream(options, allow_stale);
-  if (!sent) cli::report(sent.error().message);
-  return sent ? 0 : 1;
-}
-
 }  // namespace
 
 int run_backup(const cli::Arguments& arguments) {
@@ -243,9 +227,11 @@ int run_backup(const cli::Arguments& arguments) {
   std::signal(SIGPIPE, SIG_IGN);
   // A write beyond `ulimit -f` then fails like one on a full disk.
   std::signal(SIGXFSZ, SIG_IGN);
-  if (streams) return run_stream(options, allow_stale);
-  if (!archive.empty()) return run_archive(archive, plan, options);
-  return BackupSchedule(std::move(plan), allow_stale, *client).run();
+  if (streams) return cli::reported_exit_status(send_stream(options, allow_stale));
+  if (archive.empty()) return BackupSchedule(std::move(plan), allow_stale, *client).run();
+  if (plan.every.count() == 0) plan.every = kBasePeriod;
+  return cli::reported_exit_status(archive::run_archiver(
+      {storage::without_trailing_slash(archive), plan.name, plan.every, plan.keep}, options));
 }
 
 }  // namespace kvorum::maintenance

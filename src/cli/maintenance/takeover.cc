@@ -238,10 +238,9 @@ int run_takeover(const cli::Arguments& arguments) {
   if (!preview) return flags.refuse(preview.error().message);
   Result<client::Remote> node = options.make_client();
   if (!node) return flags.refuse(node.error().message);
-  const Status done = yes ? perform_takeover(*node, *preview, plan_id, cli::now() + wait)
-                          : preview_takeover(*node, *preview);
-  if (!done) cli::report(done.error().message);
-  return done ? 0 : 1;
+  return cli::reported_exit_status(
+      yes ? perform_takeover(*node, *preview, plan_id, cli::now() + wait)
+          : preview_takeover(*node, *preview));
 }
 
 }  // namespace kvorum::maintenance

@@ -126,11 +126,6 @@ Status restore_version(client::Remote& client, const std::string& key, EventId i
   return fail("{} is now a collection, which would be lost: delete it first", printable(key));
 }
 
-int reported_exit_status(const Status& status) {
-  if (!status) report(status.error().message);
-  return status ? 0 : 1;
-}
-
 }  // namespace
 
 int run_log(const Arguments& arguments) {

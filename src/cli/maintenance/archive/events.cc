@@ -169,9 +169,7 @@ int run_events(const cli::Arguments& arguments) {
   }
   query.archive = storage::without_trailing_slash(query.archive);
   std::signal(SIGPIPE, SIG_IGN);
-  const Status printed = archive::print_events(query);
-  if (!printed) cli::report(printed.error().message);
-  return printed ? 0 : 1;
+  return cli::reported_exit_status(archive::print_events(query));
 }
 
 }  // namespace kvorum::maintenance

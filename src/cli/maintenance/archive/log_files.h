@@ -48,7 +48,6 @@ class LogAppender {
   static Result<LogAppender> open(const Strand& strand);
 
   const fs::path& folder() const { return folder_; }
-  const std::string& cluster() const { return cluster_; }
   // With what is not committed yet.
   const Head& head() const { return head_; }
 
