@@ -68,11 +68,10 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
 // unescaped. curl_url would refuse it, or take a part of it for the path, which errors show.
 Status take_user_and_password(SourceOptions& source, client::CredentialSources& login) {
   const size_t scheme_end = source.location.find("://");
-  const size_t at = source.location.rfind('@', source.location.find("?prefix="));
+  const size_t at = source.place().rfind('@');
   if (at == std::string::npos) return ok();
   if (at < scheme_end || source.location.find(':') != scheme_end) {
-    const std::string path = source.location.substr(0, source.location.find("?prefix="));
-    if (::access(path.c_str(), F_OK) == 0) return ok();
+    if (::access(source.place().c_str(), F_OK) == 0) return ok();
     return fail("the source is neither a file nor a URL; begin it with redis[s]:// or etcd[s]://");
   }
   const size_t start = scheme_end + 3;
@@ -86,10 +85,6 @@ Status take_user_and_password(SourceOptions& source, client::CredentialSources& 
   return ok();
 }
 
-bool is_url(std::string_view location) {
-  return location.substr(0, location.find("?prefix=")).find("://") != std::string_view::npos;
-}
-
 Status open_source_credentials(ImportOptions& options) {
   auto login = cli::password_sources("--source-password-file", options.password_file,
                                      "KVORUM_SOURCE_PASSWORD");
@@ -100,7 +95,7 @@ Status open_source_credentials(ImportOptions& options) {
 
 Status open_source_tls(const ImportOptions& options) {
   const std::string& location = options.source.location;
-  if (!is_url(location) || options.redis.source_lost) return ok();
+  if (!options.source.is_url() || options.redis.source_lost) return ok();
   client::TlsFiles tls = options.tls;
   tls.enabled = location.starts_with("rediss:") || location.starts_with("etcds:");
   tls.offers_http2 = !is_redis_url(location);
@@ -109,14 +104,14 @@ Status open_source_tls(const ImportOptions& options) {
 
 Status check_combination(const ImportOptions& options) {
   const RedisOptions& redis = options.redis;
-  if (is_url(options.source.location) && (options.file.merge || !options.file.origin.empty())) {
+  if (options.source.is_url() && (options.file.merge || !options.file.origin.empty())) {
     return fail("--merge and --origin need a file");
   }
-  if (const auto flag = options.file.zone_flag(); flag && is_url(options.source.location)) {
+  if (const auto flag = options.file.zone_flag(); flag && options.source.is_url()) {
     return fail("{} is for a zone file", *flag);
   }
   if (const std::string& readers = options.file.only_for; !readers.empty()) {
-    if (is_url(options.source.location)) return fail("--only-for is for an export of Consul");
+    if (options.source.is_url()) return fail("--only-for is for an export of Consul");
     if (readers != "consul" && readers != "redis") return fail("--only-for takes consul or redis");
   }
   if (options.file.merge && options.replace) return fail("choose either --merge or --replace");
@@ -159,9 +154,9 @@ Status copy_and_verify(Source& source, Target& target, const ImportOptions& opti
 Status import_into(Target& target, const ImportOptions& options, Report& report) {
   const std::string& location = options.source.location;
   if (Status loaded = open_source_tls(options); !loaded) return loaded;
-  const auto opened = is_redis_url(location) ? open_redis_source(options.source, options.redis)
-                      : is_url(location)     ? open_etcd_source(options.source)
-                                             : open_file_source(options.source, options.file);
+  const auto opened = is_redis_url(location)    ? open_redis_source(options.source, options.redis)
+                      : options.source.is_url() ? open_etcd_source(options.source)
+                                                : open_file_source(options.source, options.file);
   if (!opened) return tl::unexpected(opened.error());
   Source& source = **opened;
   if (!source.fills_all_databases()) {

@@ -2,6 +2,7 @@
 // The importer claims the target, calls transfer(), verify() and finish(), and releases the target.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -16,6 +17,15 @@
 namespace kvorum::import {
 
 struct SourceOptions {
+  static constexpr std::string_view kPrefixMark = "?prefix=";
+
+  // The parts of `location` before and after that mark.
+  std::string place() const { return location.substr(0, location.find(kPrefixMark)); }
+  std::string prefix() const {
+    return location.substr(std::min(location.size(), place().size() + kPrefixMark.size()));
+  }
+  bool is_url() const { return place().find("://") != std::string::npos; }
+
   std::string location;  // a URL without user and password, or a file
   std::shared_ptr<client::Credentials> credentials = std::make_shared<client::Credentials>();
   cli::Millis timeout{60000};  // how long the source may be silent, or unreachable

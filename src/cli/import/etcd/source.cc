@@ -41,8 +41,11 @@ class SnapshotSource final : public Source {
   Snapshot snapshot_;
 };
 
-Result<std::unique_ptr<Source>> open_snapshot(const net::Fd& fd, const std::string& path,
-                                              const std::string& prefix) {
+}  // namespace
+}  // namespace etcd
+
+Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& fd, const std::string& path,
+                                                   const std::string& prefix) {
   struct stat file {};
   if (::fstat(fd.get(), &file) != 0) {
     return fail("cannot open {}: {}", path, net::errno_text(errno));
@@ -56,13 +59,14 @@ Result<std::unique_ptr<Source>> open_snapshot(const net::Fd& fd, const std::stri
   void* data = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, fd.get(), 0);
   if (data == MAP_FAILED) return fail("cannot read {}: {}", path, net::errno_text(errno));
   std::shared_ptr<void> mapping(data, [size](void* start) { ::munmap(start, size); });
-  auto snapshot = Snapshot::parse({static_cast<const char*>(data), size}, prefix);
+  auto snapshot = etcd::Snapshot::parse({static_cast<const char*>(data), size}, prefix);
   if (!snapshot) return invalid(snapshot.error().message);
-  return std::make_unique<SnapshotSource>(std::move(mapping), std::move(*snapshot));
+  return std::make_unique<etcd::SnapshotSource>(std::move(mapping), std::move(*snapshot));
 }
 
-Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::string& prefix,
-                                             const SourceOptions& options) {
+Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
+  const std::string place = options.place();
+  std::string_view url = place;
   const std::string_view scheme = url.substr(0, url.find("://"));
   if (scheme != "etcd" && scheme != "etcds") {
     return fail("cannot import from {}://; use redis://, rediss://, etcd:// or etcds://", scheme);
@@ -78,25 +82,9 @@ Result<std::unique_ptr<Source>> open_cluster(std::string_view url, const std::st
     if (!member) return tl::unexpected(member.error());
     members.push_back(*member);
   }
-  Cluster cluster(Client(std::move(members), options), prefix);
+  etcd::Cluster cluster(etcd::Client(std::move(members), options), options.prefix());
   if (const auto head = cluster.head(); !head) return tl::unexpected(head.error());
-  return std::make_unique<LiveSource>(std::move(cluster), options);
-}
-
-}  // namespace
-}  // namespace etcd
-
-Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
-  constexpr std::string_view kMark = "?prefix=";
-  const std::string& url = options.location;
-  const size_t mark = url.find(kMark);
-  const std::string prefix = mark == std::string::npos ? "" : url.substr(mark + kMark.size());
-  return etcd::open_cluster(url.substr(0, mark), prefix, options);
-}
-
-Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& file, const std::string& name,
-                                                   const std::string& prefix) {
-  return etcd::open_snapshot(file, name, prefix);
+  return std::make_unique<etcd::LiveSource>(std::move(cluster), options);
 }
 
 }  // namespace kvorum::import

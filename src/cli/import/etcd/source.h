@@ -10,7 +10,7 @@ namespace kvorum::import {
 // Receives every URL that is not Redis'. Both fail if the source cannot be read, so that a mistake
 // is noticed before the target is changed.
 Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options);
-Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& file, const std::string& name,
+Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& fd, const std::string& path,
                                                    const std::string& prefix);
 
 }  // namespace kvorum::import

@@ -240,11 +240,8 @@ class FileSource final : public Source {
 
 Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
                                                  const FileOptions& file_options) {
-  constexpr std::string_view kPrefixFollows = "?prefix=";
-  const std::string typed = options.location.substr(0, options.location.find(kPrefixFollows));
-  const std::string path = typed == "-" ? "/dev/stdin" : typed;
-  const std::string prefix = options.location.substr(
-      std::min(options.location.size(), typed.size() + kPrefixFollows.size()));
+  const std::string path = options.place() == "-" ? "/dev/stdin" : options.place();
+  const std::string prefix = options.prefix();
   Result<Files> files = Files::open(path, file_options.spool_dir);
   if (!files) return tl::unexpected(files.error());
   const Format format = files->format;
