@@ -41,10 +41,6 @@ void Progress::following(uint64_t changes, uint64_t lag, std::string_view unit) 
   show("following", fmt::format("{} changes, lag {} {}", changes, lag, unit));
 }
 
-void Progress::verifying(uint64_t keys) {
-  show("verifying", fmt::format("{} keys", keys));
-}
-
 bool Progress::stop_requested() {
   if (observer_) return !observer_(percent_);
   const sigset_t signals = stop_signals();

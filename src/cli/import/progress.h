@@ -25,7 +25,6 @@ class Progress {
   void copying(uint64_t keys);
   // `unit` is what the lag is measured in, such as "bytes" or "revisions".
   void following(uint64_t changes, uint64_t lag, std::string_view unit);
-  void verifying(uint64_t keys);
 
   // Does not wait. Sources ask several times a second.
   bool stop_requested();

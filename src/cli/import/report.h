@@ -25,7 +25,6 @@ class Report {
   // The name and the reason; empty if there is none.
   const std::string& first_not_copied() const { return first_not_copied_; }
   const std::set<std::string>& unused_modules() const { return unused_modules_; }
-  uint64_t compared() const { return compared_; }
   bool clean() const { return not_copied_ == 0 && differences_ == 0; }
   std::string summary() const;
 

@@ -42,7 +42,7 @@ Status Mirror::verify(View& view) {
   uint64_t keys = 0;
   const auto count = [&](Page page) {
     keys += page.size();
-    progress_.verifying(keys);
+    progress_.show("verifying", fmt::format("{} keys", keys));
     return ok();
   };
   const auto report = [&](const std::string& key, const KeyValue*, std::string_view how) {

@@ -246,16 +246,12 @@ Status Replication::apply_commands(resp::ReplyParser& parser, uint64_t received)
     Request command;
     for (resp::Value& word : (*value)->elements) command.push_back(std::move(word.text));
     position_.offset = received - parser.buffered();
-    if (Status applied = apply(std::move(command)); !applied) return applied;
+    if (command.empty()) return fail("the replication stream contains an empty command");
+    const Result<bool> changes = apply_command(std::move(command), context_.writer);
+    if (!changes) return tl::unexpected(changes.error());
+    if (*changes) ++changes_;
   }
   return context_.writer.flush();
-}
-
-Status Replication::apply(Request command) {
-  if (command.empty()) return fail("the replication stream contains an empty command");
-  return apply_command(std::move(command), context_.writer).map([this](bool changes) {
-    changes_ += changes ? 1 : 0;
-  });
 }
 
 }  // namespace kvorum::import::redis

@@ -38,7 +38,6 @@ class Replication {
   Status follow();
   Status measure_lag();
   Status apply_commands(resp::ReplyParser& parser, uint64_t received);
-  Status apply(Request command);
   bool finished() const { return goal_ && position_.offset >= *goal_; }
 
   Context context_;
