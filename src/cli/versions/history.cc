@@ -15,41 +15,6 @@ namespace {
 constexpr size_t kHistoryPageEntries = 2048;
 constexpr const char* kMalformedHistory = "the node sent a malformed history";
 
-// Each page begins with the id at which the last one ended. Unlike an excluded id, that makes
-// nodes of all releases refuse if only the very next change is gone.
-client::Expected<void> read_history_pages(client::Remote& client, bool back,
-                                          const std::string& pattern, EventId start,
-                                          const TakeEntry& take) {
-  size_t count = kHistoryPageEntries;
-  bool start_taken = !back;
-  while (true) {
-    const bool excludes = back && start_taken;
-    client::Request request{back ? "XREVRANGE" : "XRANGE",
-                            history_name(pattern),
-                            (excludes ? "(" : "") + start.to_string(),
-                            back ? "-" : "+",
-                            "COUNT",
-                            std::to_string(count)};
-    if (!back) request.emplace_back("WITHPREVIOUS");
-    const auto reply = client.call(request);
-    // The values may be too large for one reply.
-    if (!reply && reply.error().kind == client::ErrorKind::kInvalid && count > 2) {
-      count /= 4;
-      continue;
-    }
-    if (!reply) return tl::unexpected(reply.error());
-    Result<std::vector<HistoryEntry>> entries = parse_history(*reply);
-    if (!entries) return own_failure(entries.error().message);
-    for (HistoryEntry& entry : *entries) {
-      if (start_taken && entry.id == start) continue;
-      start = entry.id;
-      start_taken = true;
-      if (!take(entry)) return {};
-    }
-    if (entries->size() < count) return {};
-  }
-}
-
 void read_previous(std::string_view name, const std::string& text,
                    HistoryEntry::Previous& previous) {
   if (name == "previous") previous.kind = text;
@@ -88,14 +53,40 @@ Result<std::vector<HistoryEntry>> parse_history(const resp::Value& reply) {
   return entries;
 }
 
-client::Expected<void> read_history_after(client::Remote& client, const std::string& pattern,
-                                          EventId after, const TakeEntry& take) {
-  return read_history_pages(client, false, pattern, after, take);
-}
-
-client::Expected<void> read_history_back(client::Remote& client, const std::string& pattern,
-                                         EventId through, const TakeEntry& take) {
-  return read_history_pages(client, true, pattern, through, take);
+// Each page begins with the id at which the last one ended. Unlike an excluded id, that makes
+// nodes of all releases refuse if only the very next change is gone.
+client::Expected<void> read_history(client::Remote& client, Direction direction,
+                                    const std::string& pattern, EventId start,
+                                    const TakeEntry& take) {
+  const bool back = direction == Direction::kBack;
+  size_t count = kHistoryPageEntries;
+  bool start_taken = !back;
+  while (true) {
+    const bool excludes = back && start_taken;
+    client::Request request{back ? "XREVRANGE" : "XRANGE",
+                            history_name(pattern),
+                            (excludes ? "(" : "") + start.to_string(),
+                            back ? "-" : "+",
+                            "COUNT",
+                            std::to_string(count)};
+    if (!back) request.emplace_back("WITHPREVIOUS");
+    const auto reply = client.call(request);
+    // The values may be too large for one reply.
+    if (!reply && reply.error().kind == client::ErrorKind::kInvalid && count > 2) {
+      count /= 4;
+      continue;
+    }
+    if (!reply) return tl::unexpected(reply.error());
+    Result<std::vector<HistoryEntry>> entries = parse_history(*reply);
+    if (!entries) return own_failure(entries.error().message);
+    for (HistoryEntry& entry : *entries) {
+      if (start_taken && entry.id == start) continue;
+      start = entry.id;
+      start_taken = true;
+      if (!take(entry)) return {};
+    }
+    if (entries->size() < count) return {};
+  }
 }
 
 client::Expected<EventId> read_history_floor(client::Remote& client, const std::string& pattern) {

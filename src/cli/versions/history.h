@@ -36,13 +36,14 @@ Result<std::vector<HistoryEntry>> parse_history(const resp::Value& reply);
 
 // The functions below never repeat a request, so all that they read comes from one node.
 using TakeEntry = std::function<bool(HistoryEntry& entry)>;
-// Passes the changes after `after` to `take`, until it returns false. Fails with kCompacted if some
-// are gone, unless `after` has revision 0.
-client::Expected<void> read_history_after(client::Remote& client, const std::string& pattern,
-                                          EventId after, const TakeEntry& take);
-// The same for those that still exist up to `through`, newest first.
-client::Expected<void> read_history_back(client::Remote& client, const std::string& pattern,
-                                         EventId through, const TakeEntry& take);
+enum class Direction : uint8_t {
+  kForward,  // after `start`; fails with kCompacted if some are gone, unless `start` has revision 0
+  kBack,     // those that still exist up to `start`, newest first
+};
+// Passes the changes to `take`, until it returns false.
+client::Expected<void> read_history(client::Remote& client, Direction direction,
+                                    const std::string& pattern, EventId start,
+                                    const TakeEntry& take);
 // The newest change of any key that has left the history; 0-0 if it has them all.
 client::Expected<EventId> read_history_floor(client::Remote& client, const std::string& pattern);
 

@@ -56,15 +56,15 @@ class HistoryPlanner {
   // The node has reached `listed`.
   Expected<void> read_later(EventId listed) {
     const bool unchecked = read_through_.revision == 0;
-    Expected<void> read =
-        read_history_after(client_, pattern_, read_through_, [this](const HistoryEntry& entry) {
-          read_through_ = entry.id;
-          if (rollback_.keeps(entry.key)) return true;
-          changed_[entry.key].add_later(entry);
-          if (entry.is_unversioned) unversioned_.insert(entry.key);
-          last_changes_[entry.key] = entry.id;
-          return true;
-        });
+    Expected<void> read = read_history(client_, Direction::kForward, pattern_, read_through_,
+                                       [this](const HistoryEntry& entry) {
+                                         read_through_ = entry.id;
+                                         if (rollback_.keeps(entry.key)) return true;
+                                         changed_[entry.key].add_later(entry);
+                                         if (entry.is_unversioned) unversioned_.insert(entry.key);
+                                         last_changes_[entry.key] = entry.id;
+                                         return true;
+                                       });
     if (!read && read.error().kind == client::ErrorKind::kCompacted) {
       return too_old(read.error().message.substr(read.error().message.rfind(' ') + 1));
     }
@@ -91,7 +91,7 @@ class HistoryPlanner {
     size_t left = open.size();
     if (left == 0) return {};
     Expected<void> read =
-        read_history_back(client_, pattern_, target_, [&](const HistoryEntry& entry) {
+        read_history(client_, Direction::kBack, pattern_, target_, [&](const HistoryEntry& entry) {
           const auto found = open.find(entry.key);
           if (found == open.end() || !found->second.needs_earlier()) return true;
           found->second.add_earlier(entry);

@@ -10,11 +10,12 @@ namespace kvorum::cli {
 client::Expected<void> LostSessions::read(client::Remote& client,
                                           const std::string& consul_prefix) {
   prefix_ = consul_prefix;
-  client::Expected<void> read = read_history_after(client, client::prefix_pattern(prefix_),
-                                                   read_through_, [this](const auto& entry) {
-                                                     add(entry);
-                                                     return true;
-                                                   });
+  client::Expected<void> read =
+      read_history(client, Direction::kForward, client::prefix_pattern(prefix_), read_through_,
+                   [this](const auto& entry) {
+                     add(entry);
+                     return true;
+                   });
   if (read || !read.error().is_reply() || read.error().is_temporary()) return read;
   // The user may not read the history, or it has a gap.
   FindVersion find = std::move(find_version_);
