@@ -210,8 +210,7 @@ class FileWatcher final : public Consumer {
     }
     const std::string fixed = literal_prefix(options().pattern).text;
     for (const std::string& prefix : template_.prefixes()) {
-      const auto first = values.keys.lower_bound(prefix);
-      if (first != values.keys.end() && first->first.starts_with(prefix)) continue;
+      if (values.has_under(prefix)) continue;
       names.push_back(fixed.starts_with(prefix) ? fixed : prefix);
     }
     return names;

@@ -44,20 +44,16 @@ std::vector<HealthyInstance> HealthyInstances::of(const std::string& service) {
 std::set<std::string> HealthyInstances::unseen_names(const std::string& service) {
   const client::RegistryLayout& layout = reader_.model().layout();
   std::set<std::string> names;
-  const auto has_under = [this](const std::string& prefix) {
-    const auto first = values_.keys.lower_bound(prefix);
-    return first != values_.keys.end() && first->first.starts_with(prefix);
-  };
   for (const HealthyInstance& instance : all_of(service)) {
     for (const std::string& prefix : reader_.model().prefixes()) {
       const std::string states = prefix + client::HealthPath{service, ""}.text();
-      if (instance.key.starts_with(prefix) && !has_under(states)) names.insert(states);
+      if (instance.key.starts_with(prefix) && !values_.has_under(states)) names.insert(states);
     }
     if (instance.judged.node.empty()) continue;
     const std::string node = layout.node_key(instance.judged.node);
     const std::string states = client::state_key(node, layout.prefix.size(), "");
     if (!values_.keys.contains(node)) names.insert(node);
-    if (!has_under(states)) names.insert(states + std::string(client::kAgentCheck));
+    if (!values_.has_under(states)) names.insert(states + std::string(client::kAgentCheck));
   }
   return names;
 }

@@ -28,6 +28,10 @@ struct KeyValues {
   static KeyValues of(const client::Page& page);
   // After kUnknown, the keys must be read again.
   Effect apply(const client::Event& event);
+  bool has_under(const std::string& prefix) const {
+    const auto first = keys.lower_bound(prefix);
+    return first != keys.end() && first->first.starts_with(prefix);
+  }
 
   std::string id;  // of the page
   std::map<std::string, KeyValue> keys;

@@ -445,8 +445,7 @@ Result<std::string> Template::render(const KeyValues& values) const {
 std::string Template::doubt(const KeyValues& values) const {
   for (const std::string& key : keys_) {
     if (values.keys.contains(key) || text_keys_.contains(key)) continue;
-    const auto below = values.keys.lower_bound(key + '/');
-    if (below == values.keys.end() || !below->first.starts_with(key + '/')) continue;
+    if (!values.has_under(key + '/')) continue;
     return fmt::format("there is no key {0}; a loop over the keys below it is {{{{#{0}/*}}}}",
                        printable(key));
   }
