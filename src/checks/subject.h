@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "checks/plan.h"
 #include "client/change.h"
 #include "client/registry/record.h"

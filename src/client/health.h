@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/function_ref.h"
 #include "client/instance_details.h"
 
 namespace kvorum::client {

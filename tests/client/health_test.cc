@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <map>
-
 #include "client/instance.h"
 
 namespace kvorum::client {
