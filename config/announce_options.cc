@@ -27,12 +27,9 @@ bool is_host_name(const std::string& text) {
 // Empty, or what `is_valid` accepts.
 Value announced_text(TextField field, bool (*is_valid)(const std::string&),
                      const ValueError& error) {
-  Value value = text(field);
-  value.parse = [=, inner = value.parse](Config& config, std::string_view given) -> MaybeError {
-    if (!given.empty() && !is_valid(std::string(given))) return error;
-    return inner(config, given);
-  };
-  return value;
+  return restricted(
+      text(field), [=](const std::string& given) { return given.empty() || is_valid(given); },
+      error);
 }
 
 Value announced_address(TextField field) {
@@ -59,7 +56,7 @@ T first_given(std::initializer_list<T> values) {
 
 void add_announcements(Rows& rows) {
   const auto add = [&rows](const char* name, Value value) {
-    rows.push_back({"", name, "", kAtRunTime, std::move(value), ""});
+    add_setting(rows, name, kAtRunTime, std::move(value));
   };
   const auto port = [](auto field) { return number(field, 0, 65535); };
   for (const char* name : {"replica-announce-ip", "slave-announce-ip"})

@@ -6,16 +6,16 @@ namespace kvorum::config {
 
 // None of them changes at run time, so a client can neither stop nor redirect the audit log.
 void add_audit(Rows& rows) {
-  rows.push_back({"audit.file", "audit.file", "", kAtStart, text(FIELD(audit.file)),
-                  "File that gets a line of JSON for each change of users, options, members and "
-                  "audited keys. Empty disables the audit log. Set it on every member."});
-  rows.push_back({"audit.prefixes", "audit.prefixes", "", kAtStart, list(FIELD(audit.prefixes)),
-                  "Prefixes of the keys whose changes are audited, in all databases. A final * is "
-                  "ignored, so * means all keys. If the list is empty, no keys are audited."});
-  rows.push_back({"audit.queue_bytes", "audit.queue_bytes", "", kAtStart,
-                  bytes(FIELD(audit.queue_bytes), 64 << 10, kTiB),
-                  "Maximum size of the records that wait to be written to audit.file. Further "
-                  "records are dropped, and the file reports their number."});
+  const auto add = start_option_adder(rows);
+  add("audit.file", text(FIELD(audit.file)),
+      "File that gets a line of JSON for each change of users, options, members and "
+      "audited keys. Empty disables the audit log. Set it on every member.");
+  add("audit.prefixes", list(FIELD(audit.prefixes)),
+      "Prefixes of the keys whose changes are audited, in all databases. A final * is "
+      "ignored, so * means all keys. If the list is empty, no keys are audited.");
+  add("audit.queue_bytes", bytes(FIELD(audit.queue_bytes), 64 << 10, kTiB),
+      "Maximum size of the records that wait to be written to audit.file. Further "
+      "records are dropped, and the file reports their number.");
 }
 
 void check_audit(const Config& config, std::vector<std::string>& errors) {

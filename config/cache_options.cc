@@ -89,22 +89,6 @@ MaybeError parse_database_limits(Config& config, std::string_view text) {
   return std::nullopt;
 }
 
-Value database_limits_value() {
-  const auto write = [](const Config& config) {
-    return fmt::format("{}", fmt::join(database_limit_words(config), " "));
-  };
-  const auto write_file = [](const Config& config) {
-    std::vector<std::string> words = database_limit_words(config);
-    std::ranges::transform(words, words.begin(), quote);
-    return fmt::format("[{}]", fmt::join(words, ", "));
-  };
-  return {.type = "LIST",
-          .parse = parse_database_limits,
-          .config_text = write,
-          .file_text = write_file,
-          .is_list = true};
-}
-
 }  // namespace
 
 void add_cache(Rows& rows) {
@@ -124,7 +108,7 @@ void add_cache(Rows& rows) {
   rows.back().read_directive = read_maxmemory;
   rows.push_back(
       {"cache.databases", "cache.databases", "", kAtRunTime,
-       cluster_setting("cache.databases", database_limits_value()),
+       cluster_setting("cache.databases", list(database_limit_words, parse_database_limits)),
        "Databases that have an eviction policy and a limit of their own. 1:allkeys-lru:512mb makes "
        "database 1 a cache, and 0:noeviction exempts database 0 from cache.policy. The list "
        "applies to the whole cluster. If it is empty, cache.policy applies to all databases."});

@@ -18,10 +18,10 @@ void add_command_log(Rows& rows) {
                   number(FIELD(commandlog.max_replies), 0, 1'000'000),
                   "Maximum number of large replies in COMMANDLOG."});
   // Valkey's names for the options of SLOWLOG.
-  rows.push_back({"", "commandlog-execution-slower-than", "", kAtRunTime,
-                  number(FIELD(slowlog.slower_than_us), -1, kIntMax), ""});
-  rows.push_back({"", "commandlog-slow-execution-max-len", "", kAtRunTime,
-                  number(FIELD(slowlog.max_entries), 0, 1'000'000), ""});
+  add_setting(rows, "commandlog-execution-slower-than", kAtRunTime,
+              number(FIELD(slowlog.slower_than_us), -1, kIntMax));
+  add_setting(rows, "commandlog-slow-execution-max-len", kAtRunTime,
+              number(FIELD(slowlog.max_entries), 0, 1'000'000));
 }
 
 }  // namespace kvorum::config

@@ -4,7 +4,6 @@
 
 #include "base/split.h"
 #include "config/options.h"
-#include "config/printed_config.h"
 
 namespace kvorum::config {
 
@@ -57,10 +56,6 @@ std::string documentation(const Option& option, const std::string& indent) {
 }
 
 }  // namespace
-
-std::string yaml_document(const Config& config) {
-  return yaml_document(config, {});
-}
 
 std::string yaml_document(const Config& config, const GivenOptions& given) {
   const Config defaults;

@@ -60,11 +60,11 @@ class Flags {
     app_.allow_extras();
     app_.set_help_flag("");
     app_.get_formatter()->column_width(40);
-    app_.add_option("--config", file_, "Read options from this YAML file")->type_name("FILE");
-    app_.add_flag("--check-config", check_, "Check the configuration, report errors, and exit");
-    app_.add_flag("--print-config", print_, "Print the configuration in the file format, and exit");
-    app_.add_flag("--version,-v", version_, "Print the version, and exit");
-    app_.add_flag("--help,-h", help_, "Print this help, and exit");
+    app_.add_option("--config", file, "Read options from this YAML file")->type_name("FILE");
+    app_.add_flag("--check-config", check, "Check the configuration, report errors, and exit");
+    app_.add_flag("--print-config", print, "Print the configuration in the file format, and exit");
+    app_.add_flag("--version,-v", version, "Print the version, and exit");
+    app_.add_flag("--help,-h", help, "Print this help, and exit");
     for (const Option& option : options()) {
       if (option.in_file()) add(option);
     }
@@ -81,12 +81,13 @@ class Flags {
     refuse_extras(errors);
   }
 
-  void apply(Config& config, Errors& errors, Errors& warnings) const {
+  void apply(Config& config, GivenOptions& given, Errors& errors, Errors& warnings) const {
     for (const auto& [option, flag] : flags_) {
       if (flag->count() == 0) continue;
-      const CLI::results_t& given = flag->results();
+      given.insert(option);
+      const CLI::results_t& values = flag->results();
       const std::string text =
-          option->value.is_list ? fmt::format("{}", fmt::join(given, " ")) : given.back();
+          option->value.is_list ? fmt::format("{}", fmt::join(values, " ")) : values.back();
       if (option->value.is_secret) note_given_secret(config, option->path, text, warnings);
       if (option->value.is_secret && text.empty()) {
         const bool removes = !option->value.config_text(config).empty();
@@ -101,19 +102,14 @@ class Flags {
     }
   }
 
-  void note_given(GivenOptions& given) const {
-    for (const auto& [option, flag] : flags_) {
-      if (flag->count() > 0) given.insert(option);
-    }
-  }
-
-  const std::string& file() const { return file_; }
   bool has_data_dir() const { return app_.count("--data-dir") > 0; }
-  bool check() const { return check_; }
-  bool print() const { return print_; }
-  bool version() const { return version_; }
-  bool help() const { return help_; }
   std::string help_text() { return app_.help(); }
+
+  std::string file;
+  bool check = false;
+  bool print = false;
+  bool version = false;
+  bool help = false;
 
  private:
   void add(const Option& option) {
@@ -163,11 +159,6 @@ class Flags {
 
   CLI::App app_;
   std::vector<std::pair<const Option*, CLI::Option*>> flags_;
-  std::string file_;
-  bool check_ = false;
-  bool print_ = false;
-  bool version_ = false;
-  bool help_ = false;
 };
 
 std::string as_lines(const Errors& errors) {
@@ -200,9 +191,9 @@ Startup configure(const CommandLine& line, const Flags& flags, GivenOptions& giv
     if (line.redis_conf != "-") startup.file = std::filesystem::absolute(line.redis_conf, ignored);
     startup.config.redis.has_conf = true;
     redis.read_conf(line.redis_conf);
-  } else if (!flags.file().empty()) {
-    startup.file = std::filesystem::absolute(flags.file(), ignored).string();
-    auto loaded = load_file(flags.file());
+  } else if (!flags.file.empty()) {
+    startup.file = std::filesystem::absolute(flags.file, ignored).string();
+    auto loaded = load_file(flags.file);
     if (loaded) {
       startup.config = std::move(loaded->config);
       warnings = std::move(loaded->warnings);
@@ -215,9 +206,8 @@ Startup configure(const CommandLine& line, const Flags& flags, GivenOptions& giv
   }
   read_secrets(startup.config, errors, warnings);
   for (const Directive& directive : line.directives) redis.read(directive);
-  flags.apply(startup.config, errors, warnings);
+  flags.apply(startup.config, given, errors, warnings);
   redis.finish(has_data_dir);
-  flags.note_given(given);
   for (const auto& [name, value] : redis.last_values) given.insert(find_directive(name));
   startup.notes = std::move(redis.warnings);
   return startup;
@@ -233,8 +223,8 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
   Errors errors;
   const CommandLine line = divide_command_line({argv, static_cast<size_t>(argc)});
   flags.parse(line.own, errors);
-  if (flags.help()) return stop(0, flags.help_text() + std::string(more_help));
-  if (flags.version()) return stop(0, fmt::format("{} {}\n", kProgram, version));
+  if (flags.help) return stop(0, flags.help_text() + std::string(more_help));
+  if (flags.version) return stop(0, fmt::format("{} {}\n", kProgram, version));
   if (!errors.empty()) {
     errors.push_back(fmt::format("'{} --help' lists the flags", kProgram));
     return stop(kUsageError, "", errors);
@@ -243,15 +233,15 @@ Startup start_up(int argc, const char* const* argv, std::string_view version,
   Errors warnings;
   GivenOptions given;
   Startup startup = configure(line, flags, given, errors, warnings);
-  if (flags.print() || flags.check()) append(warnings, startup.notes);
+  if (flags.print || flags.check) append(warnings, startup.notes);
   if (errors.empty()) append(errors, validate(startup.config));
   if (!errors.empty()) return stop(kConfigError, "", errors);
-  if (flags.print()) {
+  if (flags.print) {
     std::string printed = printed_config(startup.config, given, warnings);
     return stop(0, std::move(printed), warnings);
   }
   startup.errors = as_lines(warnings);
-  startup.check = flags.check();
+  startup.check = flags.check;
   startup.run = !startup.check;
   if (startup.check) startup.output = "ok\n";
   return startup;

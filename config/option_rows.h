@@ -32,6 +32,11 @@ inline auto start_option_adder(Rows& rows) {
   };
 }
 
+// For options that exist only in CONFIG and redis.conf.
+inline Option& add_setting(Rows& rows, const std::string& name, Change change, Value value) {
+  return rows.emplace_back(Option{"", name, "", change, std::move(value), ""});
+}
+
 using TextCheck = std::function<MaybeError(std::string_view)>;
 // Text that CONFIG GET reads back from Config::tuning_texts. A null `check` accepts any text.
 Value remembered_text(const std::string& name, const std::string& initial,

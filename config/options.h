@@ -3,6 +3,7 @@
 // option, add a member to Config and a row here.
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -66,8 +67,10 @@ const Option* find_directive(std::string_view name);
 // Checks between options that are valid on their own. One sentence per error.
 std::vector<std::string> validate(const Config& config);
 
+using GivenOptions = std::set<const Option*>;
+
 // All options with their documentation, in the format of the file. Options with their default value
-// are comments. For a default Config, this is config/kvorum.yaml.
-std::string yaml_document(const Config& config);
+// are comments, unless they were given. For a default Config, this is config/kvorum.yaml.
+std::string yaml_document(const Config& config, const GivenOptions& given = {});
 
 }  // namespace kvorum::config

@@ -18,10 +18,6 @@ std::string spelled_as_given(std::string_view text) {
   return std::string(text);
 }
 
-std::string spelled_in_lower_case(std::string_view text) {
-  return lower_case(text);
-}
-
 std::string spelled_as_numbers(std::string_view text) {
   std::vector<double> numbers;
   for (const std::string& word : split_words(text)) {
@@ -53,8 +49,8 @@ struct SpellingRule {
 constexpr SpellingRule kSpellingRules[] = {
     {"hz", spelled_as_hz},
     {"latency-tracking-info-percentiles", spelled_as_numbers},
-    {"log-format", spelled_in_lower_case},
-    {"loglevel", spelled_in_lower_case},
+    {"log-format", lower_case},
+    {"loglevel", lower_case},
     {"oom-score-adj-values", spelled_as_numbers},
     {"repl-backlog-size", spelled_as_backlog},
     {"save", spelled_as_numbers},

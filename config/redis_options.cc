@@ -85,7 +85,7 @@ Status refuse_sentinel(RedisReading&, const Directive&) {
 
 // The table
 
-constexpr std::pair<std::string_view, decltype(Option::read_directive)> kDirectives[] = {
+constexpr std::pair<const char*, decltype(Option::read_directive)> kDirectives[] = {
     {"dir", read_dir},
     {"include", read_include},
     {"logfile", read_logfile},
@@ -104,23 +104,17 @@ constexpr std::string_view kWithSecrets = "user rename-command";
 // Adds a row without a value if there is none.
 Option& row_named(Rows& rows, const std::string& name) {
   const auto found = std::ranges::find(rows, name, &Option::config_name);
-  return found != rows.end() ? *found : rows.emplace_back(Option{"", name, "", kAtStart, {}, ""});
-}
-
-// What Redis' tools request with CONFIG.
-void add_redis_values(Rows& rows) {
-  row_named(rows, "dir").value.config_text = [](const Config& config) {
-    return config.redis.dir.empty() ? config.node.data_dir : config.redis.dir;
-  };
+  return found != rows.end() ? *found : add_setting(rows, name, kAtStart, {});
 }
 
 }  // namespace
 
 void add_redis_options(Rows& rows) {
-  add_redis_values(rows);
-  for (const auto& [names, read] : kDirectives) {
-    for (const std::string& name : split_words(names)) row_named(rows, name).read_directive = read;
-  }
+  // What Redis' tools request with CONFIG.
+  row_named(rows, "dir").value.config_text = [](const Config& config) {
+    return config.redis.dir.empty() ? config.node.data_dir : config.redis.dir;
+  };
+  for (const auto& [name, read] : kDirectives) row_named(rows, name).read_directive = read;
   for (const std::string& name : split_words(kWithWords)) row_named(rows, name).has_words = true;
   for (const std::string& name : split_words(kWithSecrets))
     row_named(rows, name).value.is_secret = true;

@@ -21,10 +21,6 @@ Option& existing_row(Rows& rows, std::string_view name) {
   return *found;
 }
 
-Option& add_setting(Rows& rows, const std::string& name, Change change, Value value) {
-  return rows.emplace_back(Option{"", name, "", change, std::move(value), ""});
-}
-
 // Persistence. Every write is synced whatever `appendonly` and `appendfsync` say, and CONFIG GET
 // tells so until a program sets them.
 
@@ -49,12 +45,9 @@ MaybeError check_save_points(std::string_view text) {
 }
 
 Value file_name_value(TextField field) {
-  Value value = text(field);
-  value.parse = [inner = value.parse](Config& config, std::string_view name) -> MaybeError {
-    if (name.find('/') == std::string_view::npos) return inner(config, name);
-    return ValueError{"a name in `dir`, not a path", "argument can't be a path, just a filename"};
-  };
-  return value;
+  return restricted(text(field),
+                    [](const std::string& name) { return name.find('/') == std::string::npos; },
+                    {"a name in `dir`, not a path", "argument can't be a path, just a filename"});
 }
 
 void add_persistence(Rows& rows) {
@@ -217,13 +210,13 @@ constexpr Unsafe kUnsafe[] = {
 
 void add_refusals(Rows& rows) {
   for (const Unsafe& each : kUnsafe) {
-    Value value = fact(each.shown);
-    value.parse = [&each](Config&, std::string_view text) -> MaybeError {
+    const auto show = [&each](const Config&) { return each.shown; };
+    const auto parse = [&each](Config&, std::string_view text) -> MaybeError {
       if (text.empty() || lower_case(text) == each.harmless) return std::nullopt;
       return ValueError{"", each.advice};
     };
     for (const std::string& name : split_words(each.names))
-      add_setting(rows, name, each.change, value);
+      add_setting(rows, name, each.change, {"FACT", parse, show, show});
   }
 }
 

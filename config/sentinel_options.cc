@@ -27,21 +27,19 @@ void add_sentinel(Rows& rows) {
                   number(FIELD(sentinel.port), 0, 65535),
                   "Port on which this node answers like a Redis Sentinel, at the addresses of "
                   "server.bind. Clients usually expect 26379. 0 disables it."});
-  rows.push_back({"sentinel.master_name", "sentinel.master_name", "", kAtStart,
-                  text(FIELD(sentinel.master_name)),
-                  "Name under which Sentinel clients ask for the leader."});
-  rows.push_back({"sentinel.password", "sentinel.password", "", kAtStart,
-                  secret(FIELD(sentinel.password)),
-                  "Password of the Sentinel port. If empty, this port needs no login, even if the "
-                  "data port does. It only shows the addresses and states of the members."});
-  rows.push_back({"sentinel.tls", "sentinel.tls", "", kAtStart, yes_no(FIELD(sentinel.tls)),
-                  "Whether the Sentinel port speaks only TLS, with the settings of tls.port."});
-  rows.push_back({"sentinel.advertise", "sentinel.advertise", "", kAtStart,
-                  list(FIELD(sentinel.advertise)),
-                  "Addresses at which clients reach the members' Sentinel ports. Each entry is "
-                  "host:port=host:port, with a member's raft.advertise_client first and its "
-                  "Sentinel address second. If the list is empty or lacks a member, that member's "
-                  "two ports are assumed to be as far apart as this node's."});
+  const auto add = start_option_adder(rows);
+  add("sentinel.master_name", text(FIELD(sentinel.master_name)),
+      "Name under which Sentinel clients ask for the leader.");
+  add("sentinel.password", secret(FIELD(sentinel.password)),
+      "Password of the Sentinel port. If empty, this port needs no login, even if the "
+      "data port does. It only shows the addresses and states of the members.");
+  add("sentinel.tls", yes_no(FIELD(sentinel.tls)),
+      "Whether the Sentinel port speaks only TLS, with the settings of tls.port.");
+  add("sentinel.advertise", list(FIELD(sentinel.advertise)),
+      "Addresses at which clients reach the members' Sentinel ports. Each entry is "
+      "host:port=host:port, with a member's raft.advertise_client first and its "
+      "Sentinel address second. If the list is empty or lacks a member, that member's "
+      "two ports are assumed to be as far apart as this node's.");
 }
 
 void check_sentinel(const Config& config, std::vector<std::string>& errors) {

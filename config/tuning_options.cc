@@ -269,8 +269,7 @@ void add_ignored(Rows& rows, const char* name, const char* old_name, const Value
   const bool at_start = std::ranges::count(split_words(kTunedAtStart), name) > 0;
   for (const char* each : {name, old_name}) {
     if (each == nullptr) continue;
-    rows.push_back(
-        {"", each, "", at_start ? kAtStart : kAtRunTime, value, "", /*has_effect=*/false});
+    add_setting(rows, each, at_start ? kAtStart : kAtRunTime, value).has_effect = false;
   }
 }
 

@@ -15,8 +15,6 @@ namespace kvorum::config {
 
 namespace {
 
-constexpr std::string_view kNotAnInteger = "argument couldn't be parsed into an integer";
-
 struct Unit {
   std::string_view name;
   int64_t bytes;
@@ -26,10 +24,6 @@ constexpr Unit kUnits[] = {
     {"m", 1'000'000}, {"mb", 1 << 20}, {"mib", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30},
     {"gib", 1 << 30},
 };
-
-std::string range_error(int64_t low, int64_t high) {
-  return fmt::format("argument must be between {} and {} inclusive", low, high);
-}
 
 // Fields return a mutable reference; this only reads through it.
 template <class T>
@@ -49,6 +43,34 @@ std::optional<OutputBufferLimit> parse_limit(std::string_view hard, std::string_
   if (!hard_bytes || !soft_bytes || !soft_s || *soft_s < 0) return std::nullopt;
   return OutputBufferLimit{static_cast<uint64_t>(*hard_bytes), static_cast<uint64_t>(*soft_bytes),
                            static_cast<uint64_t>(*soft_s)};
+}
+
+Value noting(Value value, const std::function<void(Config&)>& note) {
+  value.parse = [note, parse = value.parse](Config& config, std::string_view text) {
+    MaybeError error = parse(config, text);
+    if (!error) note(config);
+    return error;
+  };
+  value.is_noted = true;
+  return value;
+}
+
+// `unreadable` is the error for a text in which `read_number` finds no number.
+Value number_in_range(const detail::Getter& get, const detail::Setter& set, int64_t low,
+                      int64_t high, std::optional<int64_t> (*read_number)(std::string_view),
+                      const ValueError& unreadable) {
+  auto write = [get](const Config& config) { return std::to_string(get(config)); };
+  auto parse = [=](Config& config, std::string_view text) -> MaybeError {
+    const std::optional<int64_t> value = read_number(text);
+    if (!value) return unreadable;
+    if (*value < low || *value > high) {
+      return ValueError{unreadable.expected,
+                        fmt::format("argument must be between {} and {} inclusive", low, high)};
+    }
+    set(config, *value);
+    return std::nullopt;
+  };
+  return {.type = "NUMBER", .parse = parse, .config_text = write, .file_text = write, .high = high};
 }
 
 }  // namespace
@@ -104,38 +126,20 @@ std::vector<std::string> split_words(std::string_view text) {
 namespace detail {
 
 Value make_number(const Getter& get, const Setter& set, int64_t low, int64_t high) {
-  auto write = [get](const Config& config) { return std::to_string(get(config)); };
-  auto parse = [=](Config& config, std::string_view text) -> MaybeError {
-    std::optional<int64_t> value = parse_integer(text);
-    if (value && *value >= low && *value <= high) {
-      set(config, *value);
-      return std::nullopt;
-    }
-    return ValueError{fmt::format("a whole number from {} to {}", low, high),
-                      value ? range_error(low, high) : std::string(kNotAnInteger)};
-  };
-  return {.type = "NUMBER", .parse = parse, .config_text = write, .file_text = write, .high = high};
+  return number_in_range(get, set, low, high, parse_integer,
+                         {fmt::format("a whole number from {} to {}", low, high),
+                          "argument couldn't be parsed into an integer"});
 }
 
 Value make_bytes(const Getter& get, const Setter& set, int64_t low, int64_t high) {
-  auto parse = [=](Config& config, std::string_view text) -> MaybeError {
-    std::optional<int64_t> value = parse_bytes(text);
-    if (value && *value >= low && *value <= high) {
-      set(config, *value);
-      return std::nullopt;
-    }
-    return ValueError{
-        fmt::format("a size such as 64MiB, from {} to {}", format_bytes(static_cast<uint64_t>(low)),
-                    format_bytes(static_cast<uint64_t>(high))),
-        value ? range_error(low, high) : std::string("argument must be a memory value")};
-  };
-  return {
-      .type = "SIZE",
-      .parse = parse,
-      .config_text = [get](const Config& config) { return std::to_string(get(config)); },
-      .file_text =
-          [get](const Config& config) { return format_bytes(static_cast<uint64_t>(get(config))); },
-      .high = high};
+  const auto shown = [](int64_t size) { return format_bytes(static_cast<uint64_t>(size)); };
+  Value value =
+      number_in_range(get, set, low, high, parse_bytes,
+                      {fmt::format("a size such as 64MiB, from {} to {}", shown(low), shown(high)),
+                       "argument must be a memory value"});
+  value.type = "SIZE";
+  value.file_text = [get, shown](const Config& config) { return shown(get(config)); };
+  return value;
 }
 
 Value make_octal(const Getter& get, const Setter& set, int64_t high) {
@@ -227,6 +231,14 @@ Value text(TextField field) {
           .file_text = [=](const Config& config) { return quote(read(field, config)); }};
 }
 
+Value restricted(Value value, const std::function<bool(const std::string&)>& is_valid,
+                 const ValueError& error) {
+  value.parse = [=, inner = value.parse](Config& config, std::string_view text) -> MaybeError {
+    return is_valid(std::string(text)) ? inner(config, text) : error;
+  };
+  return value;
+}
+
 Value secret(TextField field) {
   static constexpr std::string_view kHidden = "***";
   Value value = text(field);
@@ -236,89 +248,64 @@ Value secret(TextField field) {
     return read(field, config).empty() ? std::string() : std::string(kHidden);
   };
   // Refuses the placeholder, so that copied output can't replace the secret.
-  value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
-    if (text != kHidden) return inner(config, text);
-    return ValueError{"the secret itself, which is shown as ***",
-                      "argument must be the secret itself, which is shown as ***"};
-  };
-  return value;
+  return restricted(value, [](const std::string& text) { return text != kHidden; },
+                    {"the secret itself, which is shown as ***",
+                     "argument must be the secret itself, which is shown as ***"});
 }
 
 Value path(TextField field) {
   Value value = text(field);
   value.type = "PATH";
-  value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
-    if (text.empty()) return ValueError{"a path", "argument must be a path"};
-    return inner(config, text);
-  };
-  return value;
+  return restricted(value, std::not_fn(&std::string::empty), {"a path", "argument must be a path"});
 }
 
 Value site_name(TextField field) {
   Value value = text(field);
   value.type = "NAME";
-  value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
-    if (is_site_name(text)) return inner(config, text);
-    return ValueError{std::string(kSiteNameIs), fmt::format("argument must be {}", kSiteNameIs)};
-  };
-  return value;
+  return restricted(value, is_site_name,
+                    {std::string(kSiteNameIs), fmt::format("argument must be {}", kSiteNameIs)});
 }
 
 Value cluster_setting(const char* name, Value value) {
-  value.parse = [name, parse = value.parse](Config& config, std::string_view text) {
-    MaybeError error = parse(config, text);
-    if (!error) config.given.settings.insert(name);
-    return error;
-  };
-  value.is_noted = true;
-  return value;
+  return noting(std::move(value), [name](Config& config) { config.given.settings.insert(name); });
 }
 
 Value noted(BoolField given, Value value) {
-  value.parse = [given, parse = value.parse](Config& config, std::string_view text) {
-    MaybeError error = parse(config, text);
-    if (!error) given(config) = true;
-    return error;
-  };
-  value.is_noted = true;
-  return value;
+  return noting(std::move(value), [given](Config& config) { given(config) = true; });
 }
 
-Value list(ListField field) {
-  auto write = [=](const Config& config) {
-    return fmt::format("{}", fmt::join(read(field, config), " "));
-  };
+Value list(const std::function<std::vector<std::string>(const Config&)>& get,
+           decltype(Value::parse) parse) {
+  auto write = [=](const Config& config) { return fmt::format("{}", fmt::join(get(config), " ")); };
   auto write_file = [=](const Config& config) {
     std::string items;
-    for (const std::string& item : read(field, config)) {
-      items += (items.empty() ? "" : ", ") + quote(item);
-    }
+    for (const std::string& item : get(config)) items += (items.empty() ? "" : ", ") + quote(item);
     return "[" + items + "]";
   };
-  auto parse = [=](Config& config, std::string_view text) -> MaybeError {
-    field(config) = split_words(text);
-    return std::nullopt;
-  };
   return {.type = "LIST",
-          .parse = parse,
+          .parse = std::move(parse),
           .config_text = write,
           .file_text = write_file,
           .is_list = true};
 }
 
+Value list(ListField field) {
+  auto parse = [=](Config& config, std::string_view text) -> MaybeError {
+    field(config) = split_words(text);
+    return std::nullopt;
+  };
+  return list([=](const Config& config) { return read(field, config); }, parse);
+}
+
 // A pattern or a list in YAML's syntax would be taken literally, and match no key.
 Value key_prefixes(ListField field) {
-  Value value = list(field);
-  value.parse = [inner = value.parse](Config& config, std::string_view text) -> MaybeError {
-    const auto is_prefix = [](const std::string& word) {
+  const auto are_prefixes = [](const std::string& text) {
+    return std::ranges::all_of(split_words(text), [](const std::string& word) {
       return word.find('*') >= word.size() - 1 && word.find_first_of("[\"'") != 0;
-    };
-    if (std::ranges::all_of(split_words(text), is_prefix)) return inner(config, text);
-    const std::string expected =
-        "prefixes separated by spaces, without quotes, brackets or patterns";
-    return ValueError{expected, "argument must be " + expected};
+    });
   };
-  return value;
+  const std::string expected = "prefixes separated by spaces, without quotes, brackets or patterns";
+  return restricted(list(field), are_prefixes, {expected, "argument must be " + expected});
 }
 
 Value words(TextField field) {
@@ -406,16 +393,6 @@ Value notify_flags(NotifyField field) {
       .parse = parse,
       .config_text = [=](const Config& config) { return read(field, config).to_string(); },
       .file_text = [=](const Config& config) { return quote(read(field, config).to_string()); }};
-}
-
-Value fact(const std::string& value) {
-  auto write = [value](const Config&) { return value; };
-  auto parse = [value](Config&, std::string_view text) -> MaybeError {
-    if (lower_case(text) == value) return std::nullopt;
-    return ValueError{fmt::format("'{}', which cannot be changed", value),
-                      "can't set immutable config"};
-  };
-  return {.type = "FACT", .parse = parse, .config_text = write, .file_text = write};
 }
 
 }  // namespace kvorum::config

@@ -92,6 +92,9 @@ using ListField = std::vector<std::string>& (*)(Config&);
 using LimitField = OutputBufferLimit& (*)(Config&);
 using NotifyField = NotifyFlags& (*)(Config&);
 
+// Refuses a text with `error` unless it `is_valid`.
+Value restricted(Value value, const std::function<bool(const std::string&)>& is_valid,
+                 const ValueError& error);
 // Also notes that the option was set (Config::Given).
 Value noted(BoolField given, Value value);
 // The same for the cluster setting with this name in CONFIG.
@@ -105,6 +108,9 @@ Value path(TextField field);
 // Empty, or the name of a site: see is_site_name().
 Value site_name(TextField field);
 Value list(ListField field);
+// A list that is kept in another form, and shown as the words that `get` returns.
+Value list(const std::function<std::vector<std::string>(const Config&)>& get,
+           decltype(Value::parse) parse);
 // A list of the beginnings of keys. Each may end with *.
 Value key_prefixes(ListField field);
 // A list that is kept as one text, with its words separated by spaces.
@@ -119,7 +125,5 @@ template <class Field>
 Value strict_yes_no(Field) {
   return strict_yes_no(detail::get_as_int<Field>, detail::set_from_int<Field>);
 }
-// An option with a fixed value. Setting it to any other value fails.
-Value fact(const std::string& value);
 
 }  // namespace kvorum::config
