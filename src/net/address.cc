@@ -16,12 +16,6 @@ namespace kvorum::net {
 
 namespace {
 
-Result<uint16_t> parse_port(std::string_view text, std::string_view whole) {
-  const std::optional<uint16_t> port = parse_number<uint16_t>(text);
-  if (!port) return fail("'{}' is not an address: '{}' is not a port number", whole, text);
-  return *port;
-}
-
 Result<SocketAddress> unix_address(const std::string& path) {
   SocketAddress result;
   sockaddr_un un{};
@@ -42,15 +36,12 @@ SocketAddress address_of(int fd, int (*get)(int, sockaddr*, socklen_t*)) {
   return result;
 }
 
-std::string unix_text(int fd) {
-  std::string own = address_of(fd, getsockname).text();
-  return own != ":0" ? own : address_of(fd, getpeername).text();
-}
-
 std::string text_of(int fd, int (*get)(int, sockaddr*, socklen_t*)) {
   SocketAddress address = address_of(fd, get);
   if (address.size == 0) return {};
-  return address.family() == AF_UNIX ? unix_text(fd) : address.text();
+  if (address.family() != AF_UNIX) return address.text();
+  const std::string own = address_of(fd, getsockname).text();
+  return own != ":0" ? own : address_of(fd, getpeername).text();
 }
 
 }  // namespace
@@ -87,30 +78,28 @@ Result<Address> parse_address(std::string_view text) {
     return fail("'{}' is not an address: write an IPv6 address as [address]:port", text);
   }
   if (host.empty()) return fail("'{}' is not an address: the host is missing", text);
-  Result<uint16_t> port = parse_port(text.substr(colon + 1), text);
-  if (!port) return tl::unexpected(port.error());
+  const std::string_view digits = text.substr(colon + 1);
+  if (!parse_number(digits, address.port)) {
+    return fail("'{}' is not an address: '{}' is not a port number", text, digits);
+  }
   address.host = host;
-  address.port = *port;
   return address;
 }
 
 std::string SocketAddress::text() const {
   char ip[INET6_ADDRSTRLEN] = "";
   if (family() == AF_INET) {
-    sockaddr_in in{};
-    std::memcpy(&in, &storage, sizeof(in));
+    const auto in = as<sockaddr_in>();
     inet_ntop(AF_INET, &in.sin_addr, ip, sizeof(ip));
     return fmt::format("{}:{}", ip, ntohs(in.sin_port));
   }
   if (family() == AF_INET6) {
-    sockaddr_in6 in6{};
-    std::memcpy(&in6, &storage, sizeof(in6));
+    const auto in6 = as<sockaddr_in6>();
     inet_ntop(AF_INET6, &in6.sin6_addr, ip, sizeof(ip));
     return fmt::format("[{}]:{}", ip, ntohs(in6.sin6_port));
   }
   if (family() == AF_UNIX) {
-    sockaddr_un un{};
-    std::memcpy(&un, &storage, sizeof(un));
+    const auto un = as<sockaddr_un>();
     return fmt::format("{}:0", std::string_view(un.sun_path, strnlen(un.sun_path, 107)));
   }
   return {};
@@ -161,28 +150,15 @@ bool peer_is_loopback(int fd) {
   SocketAddress peer = address_of(fd, getpeername);
   if (peer.size == 0) return false;
   if (peer.family() == AF_UNIX) return true;
-  if (peer.family() == AF_INET) {
-    sockaddr_in in{};
-    std::memcpy(&in, &peer.storage, sizeof(in));
-    return (ntohl(in.sin_addr.s_addr) >> 24) == 127;
-  }
-  sockaddr_in6 in6{};
-  std::memcpy(&in6, &peer.storage, sizeof(in6));
+  if (peer.family() == AF_INET) return (ntohl(peer.as<sockaddr_in>().sin_addr.s_addr) >> 24) == 127;
+  const auto in6 = peer.as<sockaddr_in6>();
   return IN6_IS_ADDR_LOOPBACK(&in6.sin6_addr);
 }
 
 uint16_t local_port(int fd) {
   SocketAddress local = address_of(fd, getsockname);
-  if (local.family() == AF_INET) {
-    sockaddr_in in{};
-    std::memcpy(&in, &local.storage, sizeof(in));
-    return ntohs(in.sin_port);
-  }
-  if (local.family() == AF_INET6) {
-    sockaddr_in6 in6{};
-    std::memcpy(&in6, &local.storage, sizeof(in6));
-    return ntohs(in6.sin6_port);
-  }
+  if (local.family() == AF_INET) return ntohs(local.as<sockaddr_in>().sin_port);
+  if (local.family() == AF_INET6) return ntohs(local.as<sockaddr_in6>().sin6_port);
   return 0;
 }
 

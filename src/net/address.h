@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,13 @@ inline bool is_loopback_host(std::string_view host) {
 struct SocketAddress {
   int family() const { return storage.ss_family; }
   const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
+  // As the structure of its family, such as sockaddr_in.
+  template <class Typed>
+  Typed as() const {
+    Typed typed{};
+    std::memcpy(&typed, &storage, sizeof(typed));
+    return typed;
+  }
   // `ip:port`, `[v6]:port`, or for a unix socket `path:0`.
   std::string text() const;
 

@@ -39,8 +39,7 @@ Connection::Connection(ConnectionSet& set, Socket socket, ConnectionHandler& han
       read_event_(
           event_new(set.loop_.base(), fd(), EV_READ | EV_PERSIST, &Connection::readable, this)),
       peer_(peer_text(fd())),
-      created_at_(set.loop_.now()),
-      active_at_(created_at_) {
+      active_at_(set.loop_.now()) {
   int flags = fcntl(fd(), F_GETFL);
   if ((flags & O_NONBLOCK) == 0) fcntl(fd(), F_SETFL, flags | O_NONBLOCK);
   CHECK(read_event_ != nullptr);
@@ -49,11 +48,7 @@ Connection::Connection(ConnectionSet& set, Socket socket, ConnectionHandler& han
 
 Connection::Connection(ConnectionSet& set, std::shared_ptr<LocalPeer> peer,
                        ConnectionHandler& handler)
-    : set_(set),
-      handler_(&handler),
-      local_peer_(std::move(peer)),
-      created_at_(set.loop_.now()),
-      active_at_(created_at_) {}
+    : set_(set), handler_(&handler), local_peer_(std::move(peer)), active_at_(set.loop_.now()) {}
 
 EventLoop& Connection::loop() const {
   return set_.loop_;

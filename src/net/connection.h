@@ -137,7 +137,6 @@ class Connection {
   // The reason for kFailed.
   std::string error_text() const { return socket_.error_text(error_); }
 
-  Monotonic created_at() const { return created_at_; }
   // When bytes were last received or sent.
   Monotonic active_at() const { return active_at_; }
 
@@ -196,7 +195,6 @@ class Connection {
   size_t released_bytes_ = 0;  // at the front of held output
   uint64_t sent_bytes_ = 0;
   size_t held_ = 0;  // as last reported to the set
-  Monotonic created_at_;
   Monotonic active_at_;
   // Index of this connection in the set.
   size_t slot_ = 0;

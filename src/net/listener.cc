@@ -60,6 +60,14 @@ Result<Fd> bind_unix(const SocketAddress& address, const std::string& path, mode
   return fd;
 }
 
+// After a call that has set errno.
+tl::unexpected<Error> cannot_listen(const SocketAddress& address, const Address& asked) {
+  if (errno == EADDRINUSE) {
+    return fail("port {} on {} is in use{}", asked.port, asked.host, by(port_owner(address)));
+  }
+  return fail("can't listen on {}: {}", asked.text(), errno_text(errno));
+}
+
 Result<Fd> bind_tcp(const SocketAddress& address, const Address& asked) {
   Fd fd(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!fd.valid()) return fail("can't listen on {}: {}", asked.text(), errno_text(errno));
@@ -69,10 +77,7 @@ Result<Fd> bind_tcp(const SocketAddress& address, const Address& asked) {
     (void)setsockopt(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
   }
   if (bind(fd.get(), address.get(), address.size) == 0) return fd;
-  if (errno == EADDRINUSE) {
-    return fail("port {} on {} is in use{}", asked.port, asked.host, by(port_owner(address)));
-  }
-  return fail("can't listen on {}: {}", asked.text(), errno_text(errno));
+  return cannot_listen(address, asked);
 }
 
 Result<Fd> bind_and_listen(const SocketAddress& address, const Address& asked,
@@ -84,12 +89,7 @@ Result<Fd> bind_and_listen(const SocketAddress& address, const Address& asked,
     (void)setsockopt(fd->get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds));
   }
   // SO_REUSEADDR lets two sockets bind the same port, but only one can listen.
-  if (fd && listen(fd->get(), options.backlog) != 0) {
-    if (errno == EADDRINUSE) {
-      return fail("port {} on {} is in use{}", asked.port, asked.host, by(port_owner(address)));
-    }
-    return fail("can't listen on {}: {}", asked.text(), errno_text(errno));
-  }
+  if (fd && listen(fd->get(), options.backlog) != 0) return cannot_listen(address, asked);
   return fd;
 }
 

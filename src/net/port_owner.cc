@@ -23,12 +23,10 @@ namespace fs = std::filesystem;
 // The address in the format of /proc/net/tcp: 32-bit words in host order, then the port.
 std::string proc_text(const SocketAddress& address) {
   if (address.family() == AF_INET) {
-    sockaddr_in in{};
-    std::memcpy(&in, &address.storage, sizeof(in));
+    const auto in = address.as<sockaddr_in>();
     return fmt::format("{:08X}:{:04X}", in.sin_addr.s_addr, ntohs(in.sin_port));
   }
-  sockaddr_in6 in6{};
-  std::memcpy(&in6, &address.storage, sizeof(in6));
+  const auto in6 = address.as<sockaddr_in6>();
   std::array<uint32_t, 4> words{};
   std::memcpy(words.data(), &in6.sin6_addr, sizeof(in6.sin6_addr));
   return fmt::format("{:08X}{:08X}{:08X}{:08X}:{:04X}", words[0], words[1], words[2], words[3],
