@@ -37,8 +37,9 @@ class ConsulConnection final : public net::HttpHandler {
 }  // namespace
 
 Service::Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& backend,
-                 const Config& config, net::HttpOptions options)
+                 const Config& config, net::HttpOptions options, Counters& counters)
     : loop_(loop),
+      counters_(counters),
       logins_(loop_, backend),
       own_link_(loop_, backend.own_access()),
       context_{config, backend, loop_, logins_, waits_, own_link_, registry.registry()},
@@ -58,14 +59,6 @@ Service::Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& 
   context_.mirror = &registry.mirror();
   loop_.host(*this);
   timer_.every(std::chrono::milliseconds(250));
-}
-
-void Service::count_in(Counters& counters) {
-  sample_timer_.emplace(loop_, [this, &counters] {
-    counters.blocking_queries = waits_.size();
-    for (const auto& part : parts_) part->sample(counters);
-  });
-  sample_timer_->every(std::chrono::milliseconds(250));
 }
 
 std::vector<client::Mirror::Source> Service::sources() const {
@@ -98,8 +91,7 @@ bool Service::drain() {
 
 void Service::clear() {
   for (const auto& part : parts_) part->clear();
-  waits_.note_change_of_all();
-  wake_some();
+  wake_all();
 }
 
 void Service::apply(const client::Change& change) {
@@ -108,10 +100,13 @@ void Service::apply(const client::Change& change) {
 
 void Service::commit(bool loaded) {
   for (const auto& part : parts_) part->commit(loaded);
-  if (loaded) {
-    context_.backend.end_loading();
-    waits_.note_change_of_all();
-  }
+  if (!loaded) return wake_some();
+  context_.backend.end_loading();
+  wake_all();
+}
+
+void Service::wake_all() {
+  waits_.note_change_of_all();
   wake_some();
 }
 
@@ -127,21 +122,16 @@ void Service::wake_some() {
   }
 }
 
-// The holder of a lock watches it with a blocking query. On a node that is cut off, that query must
-// fail before the session can expire.
-void Service::notice_isolation() {
+void Service::tick() {
+  // The holder of a lock watches it with a blocking query. On a node that is cut off, that query
+  // must fail before the session can expire.
   const bool isolated = context_.backend.is_cut_off();
-  if (std::exchange(isolated_, isolated) || !isolated) return;
-  waits_.note_change_of_all();
-  wake_some();
-}
-
-// A query that is woken logs in again, so it ends if its token is no longer accepted.
-void Service::notice_new_users() {
+  if (!std::exchange(isolated_, isolated) && isolated) wake_all();
+  // A query that is woken logs in again, so it ends if its token is no longer accepted.
   const uint64_t changes = context_.backend.changes_of_users();
-  if (std::exchange(changes_of_users_, changes) == changes) return;
-  waits_.note_change_of_all();
-  wake_some();
+  if (std::exchange(changes_of_users_, changes) != changes) wake_all();
+  counters_.blocking_queries = waits_.size();
+  for (const auto& part : parts_) part->sample(counters_);
 }
 
 }  // namespace kvorum::consul

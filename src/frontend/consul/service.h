@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "base/mailbox.h"
@@ -19,14 +18,12 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
  public:
   using Task = std::function<void()>;
 
-  // `config` must outlive the service.
+  // `config` and `counters` must outlive the service, which keeps the gauges current.
   // It must be the last consumer of `registry` that has sources.
   Service(net::EventLoop& loop, client::LiveRegistry& registry, Backend& backend,
-          const Config& config, net::HttpOptions options);
+          const Config& config, net::HttpOptions options, Counters& counters);
 
   Status listen(const net::Address& address) { return server_.listen(address); }
-  // Keeps the gauges of `counters` current, which must outlive the service.
-  void count_in(Counters& counters);
   // After the loop's last run.
   void close() { server_.close(); }
 
@@ -46,11 +43,12 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   void apply(const client::Change& change) override;
   void commit(bool loaded) override;
   size_t changes_per_turn() const override { return 1000; }
+  void wake_all();
   void wake_some();
-  void notice_isolation();
-  void notice_new_users();
+  void tick();
 
   net::EventLoop& loop_;
+  Counters& counters_;
   Mailbox<Task> mailbox_{kUnboundedMailbox, loop_.waker()};
   Logins logins_;
   Waits waits_;
@@ -59,12 +57,8 @@ class Service final : private Stage, private client::LiveRegistry::Consumer {
   agents::Machines machines_{context_};
   std::vector<std::unique_ptr<Part>> parts_;
   net::HttpServer server_;
-  net::Timer timer_{loop_, [this] {
-                      notice_isolation();
-                      notice_new_users();
-                    }};
+  net::Timer timer_{loop_, [this] { tick(); }};
   net::Timer wake_timer_{loop_, [this] { wake_some(); }};
-  std::optional<net::Timer> sample_timer_;
   bool isolated_ = false;
   uint64_t changes_of_users_ = 0;
 };

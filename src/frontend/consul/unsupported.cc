@@ -41,13 +41,12 @@ constexpr std::pair<std::string_view, std::string_view> kUnsupportedPaths[] = {
 
 }  // namespace
 
-std::string refusal_of_path(std::string_view path) {
-  for (const auto& [prefix, feature] : kUnsupportedPaths) {
-    if (path.starts_with(prefix)) {
-      return fmt::format("kvorum does not support Consul's {}", feature);
-    }
-  }
-  return {};
+bool redirects_double_slash(Replier& replier) {
+  const Request& request = replier.request();
+  if (request.path.find("//") == std::string::npos) return false;
+  replier.add_header("Location", request.url_with_single_slashes());
+  replier.reply_empty(301);
+  return true;
 }
 
 std::string refusal_of_parameters(const Request& request) {
@@ -61,14 +60,12 @@ std::string refusal_of_parameters(const Request& request) {
 
 void answer_without_route(Replier& replier, std::string_view methods) {
   const Request& request = replier.request();
-  if (request.path.find("//") != std::string::npos) {
-    replier.add_header("Location", request.url_with_single_slashes());
-    return replier.reply_empty(301);
-  }
+  if (redirects_double_slash(replier)) return;
   // Load balancers and scripts test this for the words of an agent without a web interface.
   if (request.path == "/") return replier.reply(200, "text/plain; charset=utf-8", "Consul Agent");
-  if (const std::string refusal = refusal_of_path(request.path); !refusal.empty()) {
-    return replier.refuse(501, refusal);
+  for (const auto& [prefix, feature] : kUnsupportedPaths) {
+    if (!request.path.starts_with(prefix)) continue;
+    return replier.refuse(501, fmt::format("kvorum does not support Consul's {}", feature));
   }
   if (methods.empty()) {
     return replier.refuse(404, "Invalid URL path: kvorum has no such route of Consul's API");

@@ -8,8 +8,9 @@
 
 namespace kvorum::consul {
 
-// Both return the body of the refusal, or an empty text. `path` has no route.
-std::string refusal_of_path(std::string_view path);
+// As in Consul, so that the names "/a" and "a" do not become two entries. True if it has replied.
+bool redirects_double_slash(Replier& replier);
+// The body of the refusal, or an empty text.
 std::string refusal_of_parameters(const Request& request);
 
 // Replies to a request that no route serves. `methods` are those of the routes with its path, each

@@ -7,17 +7,15 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "net/fd.h"
+#include "client/login_link.h"
 
 namespace kvorum::dns {
 
 class Backend {
  public:
   virtual ~Backend() = default;
-  // Serves `socket` as a RESP client, or closes it.
-  virtual void accept(net::Fd socket) = 0;
-  // Of dns.user.
-  virtual std::string password() const = 0;
+  // As dns.user. `name` appears in CLIENT LIST.
+  virtual client::LocalAccess own_access(const std::string& name) = 0;
   // At which clients reach this node.
   virtual std::string own_host() const = 0;
   // Whether the node has heard from a leader recently enough to answer.

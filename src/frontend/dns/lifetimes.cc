@@ -10,10 +10,6 @@ size_t bytes_of(const Lifetime& lifetime) {
          (lifetime.field != nullptr ? lifetime.field->size() : 0);
 }
 
-void reset_deadline(Lifetime& lifetime, Monotonic deadline) {
-  lifetime = {lifetime.key, lifetime.field, deadline};
-}
-
 }  // namespace
 
 bool Lifetimes::apply(const Change& change) {
@@ -26,8 +22,8 @@ bool Lifetimes::apply(const Change& change) {
   Lifetime* known = of(item);
   if (known == nullptr && change.kind == kSet) return had_fields;
   // The event of a write does not say whether that has kept the deadline.
-  reset_deadline(known != nullptr ? *known : add(item),
-                 change.kind == kSet ? Monotonic() : change.deadline);
+  Lifetime& lifetime = known != nullptr ? *known : add(item);
+  lifetime = {lifetime.key, lifetime.field, change.kind == kSet ? Monotonic() : change.deadline};
   return known == nullptr || had_fields;
 }
 

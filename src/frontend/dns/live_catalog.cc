@@ -51,13 +51,7 @@ LiveCatalog::LiveCatalog(net::EventLoop& loop, const Settings& settings, Backend
 }
 
 void LiveCatalog::use_own_registry() {
-  client::LocalAccess access{[this](net::Fd socket) { backend_.accept(std::move(socket)); },
-                             [this] {
-                               return client::Request{
-                                   "HELLO",    "3",       "AUTH", settings_.options.user,
-                                   password(), "SETNAME", "dns"};
-                             }};
-  live_ = &own_.emplace(loop_, std::move(access), settings_.layout);
+  live_ = &own_.emplace(loop_, backend_.own_access("dns"), settings_.layout);
   is_leaving_ = false;
   live_->add(*this);
 }

@@ -33,8 +33,6 @@ class LiveCatalog final : private client::LiveRegistry::Consumer {
   // The catalog has all changes up to this revision. `callback` is called when it may have grown.
   uint64_t revision() const { return is_leaving_ ? 0 : live_->mirror().revision(); }
   void on_progress(std::function<void()> callback) { on_progress_ = std::move(callback); }
-  // Of dns.user.
-  std::string password() const { return backend_.password(); }
 
  private:
   std::vector<client::Mirror::Source> sources() const override;

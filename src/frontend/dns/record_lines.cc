@@ -16,7 +16,6 @@ namespace {
 
 constexpr size_t kEntryBytesMax = 32'000;
 constexpr size_t kRecordsPerValueMax = 65'535;
-constexpr size_t kTextPartBytesMax = 255;
 constexpr std::string_view kTtlWord = "ttl=";
 
 bool is_text_type(uint16_t type) {
@@ -29,15 +28,6 @@ std::string address_data(uint16_t type, std::string_view text) {
   if ((!v4 && type != KNOT_RRTYPE_AAAA) || text.find('\0') != std::string_view::npos) return {};
   std::string data(v4 ? sizeof(in_addr) : sizeof(in6_addr), '\0');
   if (inet_pton(v4 ? AF_INET : AF_INET6, std::string(text).c_str(), data.data()) != 1) return {};
-  return data;
-}
-
-std::string plain_text_data(std::string_view text) {
-  std::string data;
-  for (size_t at = 0; at < text.size(); at += kTextPartBytesMax) {
-    const std::string_view part = text.substr(at, kTextPartBytesMax);
-    data.append(1, static_cast<char>(part.size())).append(part);
-  }
   return data;
 }
 
@@ -79,7 +69,7 @@ Result<std::optional<Record>> RecordLines::take_entry(uint16_t type, std::string
   const std::string_view line = without_blanks(take_line(value));
   if (line.size() > kEntryBytesMax) return fail("it is longer than {} bytes", kEntryBytesMax);
   if (line.empty()) return std::nullopt;
-  std::string data = is_plain_text ? plain_text_data(line) : address_data(type, line);
+  std::string data = is_plain_text ? text_data(line) : address_data(type, line);
   if (!data.empty()) return Record{{}, type, std::move(data)};
   const std::string at = origin.empty() ? std::string() : name_text(origin);
   EntryLines entry;

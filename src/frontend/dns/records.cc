@@ -106,6 +106,16 @@ std::string wire_u32(uint32_t number) {
   return wire_u16(static_cast<uint16_t>(number >> 16)) + wire_u16(static_cast<uint16_t>(number));
 }
 
+std::string text_data(std::string_view text) {
+  constexpr size_t kStringBytesMax = 255;
+  std::string data;
+  for (size_t at = 0; at == 0 || at < text.size(); at += kStringBytesMax) {
+    const std::string_view part = text.substr(at, kStringBytesMax);
+    data.append(1, static_cast<char>(part.size())).append(part);
+  }
+  return data;
+}
+
 std::string_view target_of(uint16_t type, std::string_view data) {
   if (type == KNOT_RRTYPE_SRV) return data.substr(3 * sizeof(uint16_t));
   if (type == KNOT_RRTYPE_MX) return data.substr(sizeof(uint16_t));

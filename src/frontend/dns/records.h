@@ -57,6 +57,8 @@ std::string wire_name(std::string_view text);
 std::string name_text(std::string_view name);
 std::string wire_u16(uint16_t number);
 std::string wire_u32(uint32_t number);
+// The data of a TXT record.
+std::string text_data(std::string_view text);
 
 // The parent of the root is empty.
 inline std::string_view parent_of(std::string_view name) {

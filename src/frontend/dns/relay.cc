@@ -24,13 +24,6 @@ constexpr std::chrono::seconds kRelayWarningPeriod{60};
 constexpr size_t kRelayedQueryBytesMax = 1500;
 constexpr size_t kRelayOutputBytesMax = 1 << 20;
 
-Result<std::vector<net::SocketAddress>> resolve_recursor(const std::string& text) {
-  constexpr uint16_t kPort = 53;
-  const net::Address address = net::parse_address(text).value_or(net::Address{text, kPort, {}});
-  if (address.is_unix()) return fail("it is a path");
-  return net::resolve(address, false);
-}
-
 }  // namespace
 
 class Relay::Parts : public std::enable_shared_from_this<Parts> {
@@ -109,7 +102,7 @@ Status Relay::Parts::configure(const Options& options) {
   if (!limit) return tl::unexpected(limit.error());
   Recursors recursors{{}, options.recursor_timeout};
   for (const std::string& text : options.recursors) {
-    const auto addresses = resolve_recursor(text);
+    const auto addresses = resolve_server(text, false);
     if (!addresses) {
       return fail("cannot use the recursor '{}' ({}); write it as ip or ip:port", text,
                   addresses.error().message);

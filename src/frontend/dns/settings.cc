@@ -16,7 +16,6 @@ namespace kvorum::dns {
 
 namespace {
 
-constexpr uint16_t kStandardPort = 53;
 constexpr uint32_t kRefreshSeconds = 60;
 constexpr uint32_t kRetrySeconds = 5;
 constexpr uint32_t kExpireSeconds = 86'400;
@@ -110,11 +109,8 @@ Result<Settings> Settings::from(const Config& config) {
     if (settings.zones.back().empty()) return fail("dns.zones: '{}' is not a domain name", zone);
   }
   for (const std::string& text : config.dns.secondaries) {
-    const net::Address address =
-        net::parse_address(text).value_or(net::Address{text, kStandardPort, {}});
-    const auto resolved = net::resolve(address, true);
-    if (!resolved || address.is_unix())
-      return fail("dns.secondaries: write '{}' as ip or ip:port", text);
+    const auto resolved = resolve_server(text, true);
+    if (!resolved) return fail("dns.secondaries: write '{}' as ip or ip:port", text);
     settings.secondaries.push_back(resolved->front());
   }
   const auto limit = RateLimit::from(config.dns.rate_limit, config.dns.trusted_networks);
@@ -155,6 +151,13 @@ std::vector<std::string> Settings::patterns() const {
 
 bool Settings::is_secondary(const net::SocketAddress& peer) const {
   return std::ranges::find(secondaries, ip_of(peer), ip_of) != secondaries.end();
+}
+
+Result<std::vector<net::SocketAddress>> resolve_server(const std::string& text, bool numeric) {
+  constexpr uint16_t kPort = 53;
+  const net::Address address = net::parse_address(text).value_or(net::Address{text, kPort, {}});
+  if (address.is_unix()) return fail("it is a path");
+  return net::resolve(address, numeric);
 }
 
 std::string ip_text(const net::SocketAddress& address) {

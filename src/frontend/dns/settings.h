@@ -62,6 +62,8 @@ struct Settings {
   std::vector<Grant> grants;
 };
 
+// Another DNS server, whose port may be left out. `numeric` is as in net::resolve().
+Result<std::vector<net::SocketAddress>> resolve_server(const std::string& text, bool numeric);
 // The 4 or 16 bytes of the IP address.
 std::string_view ip_of(const net::SocketAddress& address);
 std::string ip_text(const net::SocketAddress& address);

@@ -66,9 +66,9 @@ ConsulPort::ConsulPort(NodeServices& node, RegistryThread& thread, const Certifi
     ++counters_->replies.at(static_cast<size_t>(status / 100));
   };
   if (config_->consul.tls) options.tls = [&certificates] { return certificates.for_http(); };
-  service_ = std::make_unique<consul::Service>(
-      thread.loop(), thread.registry(), static_cast<Backend&>(*this), *config_, std::move(options));
-  service_->count_in(*counters_);
+  service_ = std::make_unique<consul::Service>(thread.loop(), thread.registry(),
+                                               static_cast<Backend&>(*this), *config_,
+                                               std::move(options), *counters_);
   thread.memory().add("Consul", service_->connections());
   node.serve_consul = [this](net::Socket&& socket) { service_->adopt(std::move(socket)); };
 }
@@ -80,16 +80,8 @@ ConsulPort::~ConsulPort() {
 Status ConsulPort::listen() {
   node_.state.consul_loading.store(true);
   const Config::Consul& options = config_->consul;
-  const auto opened = listen_on(options.bind, options.port, [this](const net::Address& address) {
-    return service_->listen(address);
-  });
-  if (!opened) return tl::unexpected(opened.error());
-  if (opened->empty())
-    return fail("the Consul port has no address to listen on: check consul.bind");
-  for (const net::Address& address : *opened) {
-    log_info("Consul's API at {}://{}", options.tls ? "https" : "http", address.text());
-  }
-  return ok();
+  return listen_on("Consul", options, *service_,
+                   options.tls ? "Consul's API at https://" : "Consul's API at http://");
 }
 
 void ConsulPort::close() {

@@ -6,8 +6,8 @@
 #include "base/logger.h"
 #include "frontend/dns/service.h"
 #include "node/ports/listening.h"
+#include "node/ports/registry_access.h"
 #include "node/ports/registry_thread.h"
-#include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
 #include "server/topology/topology.h"
 
@@ -19,9 +19,7 @@ uint32_t DnsPort::descriptors(const Config& config) {
 
 DnsPort::DnsPort(NodeServices& node) : node_(node), options_(node.settings.snapshot()->dns) {}
 
-DnsPort::~DnsPort() {
-  close();
-}
+DnsPort::~DnsPort() = default;
 
 Status DnsPort::listen(RegistryThread& thread) {
   node_.state.dns_loading.store(true);
@@ -35,13 +33,7 @@ Status DnsPort::listen(RegistryThread& thread) {
       std::make_unique<dns::Service>(thread.loop(), static_cast<Backend&>(*this),
                                      std::move(*settings), shares ? &thread.registry() : nullptr);
   thread.memory().add("DNS", service_->connections());
-  const auto opened = listen_on(options_.bind, options_.port, [this](const net::Address& address) {
-    return service_->listen(address);
-  });
-  if (!opened) return tl::unexpected(opened.error());
-  if (opened->empty()) return fail("the DNS port has no address to listen on: check dns.bind");
-  for (const net::Address& address : *opened) log_info("DNS at {}", address.text());
-  return ok();
+  return listen_on("DNS", options_, *service_, "DNS at ");
 }
 
 void DnsPort::close() {
@@ -52,17 +44,10 @@ std::shared_ptr<const dns::Counters> DnsPort::counters() const {
   return service_->counters();
 }
 
-// The port's own links are admitted even beyond server.max_clients.
-void DnsPort::accept(net::Fd socket) {
+client::LocalAccess DnsPort::own_access(const std::string& name) {
   static constexpr PortPolicy kDnsFeed{
       .of_node = true, .describes_keys = true, .output_limit = OutputBufferLimit{}};
-  admit_relayed(node_, std::move(socket), {"dns:0", "dns:0", true}, kDnsFeed);
-}
-
-std::string DnsPort::password() const {
-  const std::shared_ptr<const Config> config = node_.settings.snapshot();
-  if (options_.password.empty() && options_.user == "default") return config->server.requirepass;
-  return std::string(meant_secret(options_.password));
+  return local_access(node_, kDnsFeed, "dns:0", {name, options_.user, options_.password});
 }
 
 std::string DnsPort::own_host() const {

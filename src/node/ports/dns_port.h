@@ -34,8 +34,7 @@ class DnsPort final : private dns::Backend {
   std::shared_ptr<const dns::Counters> counters() const;
 
  private:
-  void accept(net::Fd socket) override;
-  std::string password() const override;
+  client::LocalAccess own_access(const std::string& name) override;
   std::string own_host() const override;
   bool fresh(Monotonic now) const override;
   uint32_t serial_offset() const override;

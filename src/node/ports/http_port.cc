@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/logger.h"
 #include "frontend/dns/audit.h"
 #include "node/ports/client_port_demands.h"
 #include "node/ports/listening.h"
@@ -68,15 +67,9 @@ Status HttpPort::check(const Config::Http& options) {
 Status HttpPort::listen() {
   const Config::Http& options = config_->http;
   if (Status valid = check(options); !valid) return valid;
-  const auto opened = listen_on(options.bind, options.port, [this](const net::Address& address) {
-    return service_.listen(address);
-  });
-  if (!opened) return tl::unexpected(opened.error());
-  if (opened->empty()) return fail("the HTTP port has no address to listen on: check http.bind");
-  for (const net::Address& address : *opened) {
-    log_info("dashboard and metrics at {}://{}", options.tls ? "https" : "http", address.text());
-  }
-  return ok();
+  return listen_on(
+      "HTTP", options, service_,
+      options.tls ? "dashboard and metrics at https://" : "dashboard and metrics at http://");
 }
 
 // The HTTP thread must not post to the raft stage, because the thread that posts also runs it.

@@ -4,25 +4,31 @@
 #include <string>
 #include <vector>
 
-#include "base/function_ref.h"
+#include "base/letter_case.h"
+#include "base/logger.h"
 #include "base/result.h"
 #include "net/address.h"
 
 namespace kvorum::server {
 
-// Returns the addresses that were opened. A host that begins with "-" may fail.
-inline Result<std::vector<net::Address>> listen_on(const std::vector<std::string>& hosts,
-                                                   uint16_t port,
-                                                   FunctionRef<Status(const net::Address&)> open) {
+// `name` is that of the port, and in lower case that of its options. Each address that was opened
+// is logged after `notice`. A host that begins with "-" may fail.
+template <class Options, class Service>
+Status listen_on(std::string_view name, const Options& options, Service& service,
+                 std::string_view notice) {
   std::vector<net::Address> addresses;
-  for (const std::string& host : hosts) {
+  for (const std::string& host : options.bind) {
     const bool optional = host.starts_with('-');
-    const net::Address address{host.substr(optional ? 1 : 0), port, {}};
-    const Status opened = open(address);
-    if (!opened && !optional) return tl::unexpected(opened.error());
+    const net::Address address{host.substr(optional ? 1 : 0), options.port, {}};
+    Status opened = service.listen(address);
+    if (!opened && !optional) return opened;
     if (opened) addresses.push_back(address);
   }
-  return addresses;
+  if (addresses.empty()) {
+    return fail("the {} port has no address to listen on: check {}.bind", name, lower_case(name));
+  }
+  for (const net::Address& address : addresses) log_info("{}{}", notice, address.text());
+  return ok();
 }
 
 }  // namespace kvorum::server

@@ -8,25 +8,29 @@
 
 namespace kvorum::server {
 
+client::LocalAccess local_access(NodeServices& node, const PortPolicy& port,
+                                 const std::string& address, const OwnLogin& login) {
+  // These few clients are admitted even beyond server.max_clients.
+  const auto accept = [&node, &port, address](net::Fd socket) {
+    admit_relayed(node, std::move(socket), {address, address, true}, port);
+  };
+  const auto hello = [&node, login] {
+    const std::string password = login.password.empty() && login.user == "default"
+                                     ? node.settings.snapshot()->server.requirepass
+                                     : std::string(meant_secret(login.password));
+    return client::Request{"HELLO", "3", "AUTH", login.user, password, "SETNAME", login.name};
+  };
+  return {accept, hello};
+}
+
 client::LocalAccess registry_access(NodeServices& node, const std::string& name) {
   static constexpr PortPolicy kRegistry{.of_node = true,
                                         .ping_syncs = true,
                                         .describes_keys = true,
                                         .consistency = Consistency::kLinearizable,
                                         .output_limit = OutputBufferLimit{}};
-  // These few clients are admitted even beyond server.max_clients.
-  const auto accept = [&node, address = name + ":0"](net::Fd socket) {
-    admit_relayed(node, std::move(socket), {address, address, true}, kRegistry);
-  };
-  const auto hello = [&node, name] {
-    const std::shared_ptr<const Config> config = node.settings.snapshot();
-    const Config::Services& options = config->services;
-    const std::string password = options.password.empty() && options.user == "default"
-                                     ? config->server.requirepass
-                                     : std::string(meant_secret(options.password));
-    return client::Request{"HELLO", "3", "AUTH", options.user, password, "SETNAME", name};
-  };
-  return {accept, hello};
+  const Config::Services& options = node.settings.started().services;
+  return local_access(node, kRegistry, name + ":0", {name, options.user, options.password});
 }
 
 }  // namespace kvorum::server

@@ -9,6 +9,7 @@
 #include "frontend/consul/kv/entry.h"
 #include "frontend/consul/kv/recent_changes.h"
 #include "frontend/consul/kv/writes.h"
+#include "frontend/consul/unsupported.h"
 
 namespace kvorum::consul {
 
@@ -34,15 +35,6 @@ struct KvRead {
   uint64_t modified = 0;  // the newest revision among its entries
   uint64_t revision = 0;  // of the state that was read
 };
-
-// As in Consul, so that the names "/a" and "a" do not become two entries.
-bool redirects_double_slash(Exchange& exchange) {
-  const Request& request = exchange.request();
-  if (request.path.find("//") == std::string::npos) return false;
-  exchange.add_header("Location", request.url_with_single_slashes());
-  exchange.reply_empty(301);
-  return true;
-}
 
 class KvPart final : public Part {
  public:

@@ -167,7 +167,6 @@ std::string reversed_address(std::string_view name) {
 
 // RFC 1464 2
 std::string meta_text_data(std::string_view key, std::string_view value) {
-  constexpr size_t kStringBytesMax = 255;
   std::string text;
   if (lower_case(key).starts_with("rfc1035-")) {
     text = value;
@@ -179,12 +178,7 @@ std::string meta_text_data(std::string_view key, std::string_view value) {
     text += '=';
     for (const char c : value) text.append(c == '`' ? 2 : 1, c);
   }
-  std::string data;
-  for (size_t at = 0; at == 0 || at < text.size(); at += kStringBytesMax) {
-    const std::string part = text.substr(at, kStringBytesMax);
-    data.append(1, static_cast<char>(part.size())).append(part);
-  }
-  return data;
+  return text_data(text);
 }
 
 }  // namespace kvorum::dns

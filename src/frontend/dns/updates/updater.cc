@@ -5,6 +5,7 @@
 
 #include "base/glob.h"
 #include "base/parse_number.h"
+#include "frontend/dns/consul/consul_names.h"
 #include "frontend/dns/knot.h"
 
 namespace kvorum::dns {
@@ -82,12 +83,7 @@ Updater::Updater(net::EventLoop& loop, const Settings& settings, Backend& backen
     : loop_(loop),
       settings_(settings),
       live_(live),
-      access_{[&backend](net::Fd socket) { backend.accept(std::move(socket)); },
-              [this] {
-                return client::Request{
-                    "HELLO",          "3",       "AUTH",       settings_.options.user,
-                    live_.password(), "SETNAME", "dns-updates"};
-              }},
+      access_(backend.own_access("dns-updates")),
       link_(std::in_place, loop, access_),
       timer_(loop, [this] { advance(); }) {
   live.on_progress([this] { wake(); });
@@ -95,9 +91,7 @@ Updater::Updater(net::EventLoop& loop, const Settings& settings, Backend& backen
 
 bool Updater::submit(Update update, Done done) {
   std::string receipt_key(kReceiptPrefix);
-  for (const char byte : update.signature.substr(0, kReceiptSignatureBytes)) {
-    receipt_key += fmt::format("{:02x}", static_cast<uint8_t>(byte));
-  }
+  receipt_key += hex_label(update.signature.substr(0, kReceiptSignatureBytes));
   if (jobs_.size() >= kWaitingUpdatesMax || waiting_bytes_ >= kWaitingUpdateBytesMax ||
       std::ranges::count(jobs_, receipt_key, &Job::receipt_key) >= kWaitingCopiesMax) {
     return false;
