@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/function_ref.h"
 #include "client/instance_details.h"
 
 namespace kvorum::client {
@@ -51,10 +50,5 @@ struct CheckState {
   Health health = Health::kPassing;
   std::string_view output{};
 };
-
-// The value of a leaf of one subject, if it exists.
-using FindLeaf = FunctionRef<std::optional<std::string_view>(std::string_view leaf)>;
-// Maintenance, or else the worst state of the checks.
-CheckState health_of(const std::vector<Check>& checks, FindLeaf find);
 
 }  // namespace kvorum::client
