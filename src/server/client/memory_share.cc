@@ -26,6 +26,13 @@ bool parses_input(const Session& session) {
          !session.chain.is_open();
 }
 
+// Without the input of a dropped request, which is about to be consumed.
+size_t bytes_kept_by(const Session& session) {
+  const size_t bytes = session.connection->held_bytes() + session.usage.queued_counted;
+  const bool drops = session.parser.drops() && parses_input(session);
+  return bytes - (drops ? session.connection->input_bytes() : 0);
+}
+
 }  // namespace
 
 void MemoryShare::count_queued(Session& session, size_t queued) {
@@ -97,14 +104,11 @@ bool MemoryShare::drop_request(Session& session) {
 std::vector<Holder> MemoryShare::holders() const {
   std::vector<Holder> holders;
   loop_.sessions.for_each([&](const Session& session) {
-    const net::Connection& connection = *session.connection;
-    size_t bytes = connection.held_bytes() + session.usage.queued_counted;
-    // This input is about to be consumed.
-    if (session.parser.drops() && parses_input(session)) bytes -= connection.input_bytes();
+    size_t bytes = bytes_kept_by(session);
     for (const Exemption& each : exemptions_) {
       if (each.session.session_id == session.id) bytes -= std::min(bytes, each.bytes);
     }
-    if (bytes == 0 || connection.closed()) return;
+    if (bytes == 0 || session.connection->closed()) return;
     holders.push_back({session.id, session.slot, kind_of(session), bytes});
   });
   return holders;
@@ -119,8 +123,7 @@ void MemoryShare::close(const Holder& holder) {
   if (session == nullptr || session->connection->closed()) return;
   if (holder.kind != Holder::Kind::kStranger && drop_request(*session)) return;
   // Another thread has chosen it, and it has since got rid of its request.
-  const size_t held = session->connection->held_bytes() + session->usage.queued_counted;
-  if (held < holder.bytes / 2) return;
+  if (bytes_kept_by(*session) < holder.bytes / 2) return;
   note_closed(fmt::format("client {} {}", session->id, session->info.address), holder.bytes);
   session->close_now();
 }
