@@ -2,6 +2,7 @@
 """Two members accept a write that fits neither the memory nor the disk of the third. Runs in a
 mount namespace of its own, with default options and no temporary folder."""
 
+import re
 import unittest
 
 from tests.clients import harness
@@ -16,6 +17,11 @@ WAITS = "a write needs more memory and disk space"
 def without_temporary_folder(node):
     command = node.command
     node.command = lambda: ["env", f"TMPDIR={node.folder / 'missing'}", *command()]
+
+
+def has_shrunk(node):
+    node.call("SAVE")
+    return int(re.search(rb"store_file_bytes:(\d+)", node.call("INFO", "all"))[1]) < 40 * MIB
 
 
 class Headroom(unittest.TestCase):
@@ -76,7 +82,7 @@ class Headroom(unittest.TestCase):
         for node in self.cluster.up():
             node.extra += ["--raft.max-tail-bytes", "64KiB"]
             node.call("SET", "key", space_test.NOISE[: 4 * MIB])
-            node.call("SAVE")
+            harness.wait_until(lambda node=node: has_shrunk(node), "a snapshot fits", SECONDS, 0.5)
         for node in self.cluster.up():
             node.kill()
             node.start()
