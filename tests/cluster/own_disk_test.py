@@ -161,9 +161,10 @@ class FullDisks(OwnDisk):
         disk = self.disk(400)
         server = self.server(disk, "--storage.cache-bytes", "128MiB").start()
         self.assertEqual(server.call("SET", "other", 1), "OK")
-        for at in range(0, 5000, 25):
-            add = ("SADD", "set", *(NOISE[at + i :][:40_000] for i in range(25)))
-            harness.wait_until(lambda add=add: pipeline(server, [add]) == [25], "room")
+        # Longer ones may keep the file from shrinking (docs/operations/recovery.md).
+        for at in range(0, 200_000, 1000):
+            add = ("SADD", "set", *(NOISE[i : i + 1000] for i in range(at, at + 1000)))
+            harness.wait_until(lambda add=add: pipeline(server, [add]) == [1000], "room")
         self.assertEqual(server.call("SAVE"), "OK")
         take_all_but(40 * MIB, disk / "other")
         self.assertEqual(server.call("DEL", "set"), 1)
