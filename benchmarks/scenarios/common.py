@@ -1,5 +1,6 @@
 """What the benchmark programs share: where they run, what the machine is, and fast loading."""
 
+import argparse
 import csv
 import os
 import pathlib
@@ -23,6 +24,12 @@ def folder():
     path = pathlib.Path(os.environ.get("KVORUM_BENCH_DIR", ROOT / "build/bench"))
     path.mkdir(parents=True, exist_ok=True)
     return path
+
+
+def parser(description):
+    """Its help keeps the line breaks of `description`."""
+    formatter = argparse.RawDescriptionHelpFormatter
+    return argparse.ArgumentParser(description=description, formatter_class=formatter)
 
 
 def use_binary(path):

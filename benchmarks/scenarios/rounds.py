@@ -7,6 +7,13 @@ import common
 KEYS = 100_000
 
 
+def add_options(parser):
+    add = parser.add_argument
+    add("--kvorum", metavar="PATH", help="the binary (default: build/release/kvorum)")
+    about = "one more argument for kvorum; may be given several times"
+    add("--server-arg", action="append", default=[], metavar="ARG", help=about)
+
+
 class Side:
     """One of the two servers, and what was measured of it: samples by cell name."""
 
