@@ -18,8 +18,6 @@ import report
 from common import ROOT, harness
 from etcd import ETCD_PROGRAM, Etcd
 
-from tests.cluster.nodes import Cluster
-
 KEYS = 100_000
 VALUE_BYTES = 64
 CLIENTS = (1, 50, 200)
@@ -247,14 +245,13 @@ def run(options):
     seconds = options.seconds or (0.8 if options.quick else 1.5)
     placements = ("leader",) if options.quick else ("leader", "all")
     cells = [Cell(*parts) for parts in itertools.product(WORKLOADS, CLIENTS, placements)]
-    parent = common.folder()
-    machine = common.machine(parent)  # while nothing of ours runs yet
+    machine = common.machine()  # while nothing of ours runs yet
     arguments = options.server_arg
     with (
-        Etcd(parent, options.nodes) as etcd,
-        harness.running("redis", parent=parent) as redis,
-        Cluster(1, arguments, proxied=False, parent=parent) as alone,
-        Cluster(options.nodes, arguments, proxied=False, parent=parent) as cluster,
+        Etcd(options.nodes) as etcd,
+        harness.running("redis", parent=common.folder()) as redis,
+        common.cluster(1, arguments) as alone,
+        common.cluster(options.nodes, arguments) as cluster,
     ):
         sides = [
             Side("etcd", "etcd", etcd.nodes, etcd.wait_leader),

@@ -10,6 +10,7 @@ import subprocess
 import time
 
 from tests.clients import harness, threads
+from tests.cluster.nodes import Cluster
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 harness.cache_arguments.clear()  # measured is what users run
@@ -38,7 +39,12 @@ def use_binary(path):
         os.environ["KVORUM_BINARY"] = str(pathlib.Path(path).resolve())
 
 
-def machine(parent):
+def cluster(size, arguments=()):
+    """Nodes of kvorum in folder(), without a proxy between them."""
+    return Cluster(size, arguments, proxied=False, parent=folder())
+
+
+def machine():
     memory = pathlib.Path("/proc/meminfo").read_text().split("MemTotal:")[1].split()[0]
     return {
         "cores": len(os.sched_getaffinity(0)),
@@ -46,7 +52,7 @@ def machine(parent):
         "memory_gib": round(int(memory) / 1048576, 1),
         "kernel": platform.release(),
         "load_average": round(os.getloadavg()[0], 1),  # what else ran
-        "fdatasync_median_ms": round(fdatasync_median(parent) * 1000, 3),
+        "fdatasync_median_ms": round(fdatasync_median() * 1000, 3),
     }
 
 
@@ -57,9 +63,9 @@ def cpu_name():
     return platform.machine()
 
 
-def fdatasync_median(parent, count=200):
+def fdatasync_median(count=200):
     """Seconds for fdatasync after 256 bytes written into space that is allocated already."""
-    path = parent / "fdatasync-probe"
+    path = folder() / "fdatasync-probe"
     times = []
     descriptor = os.open(path, os.O_CREAT | os.O_RDWR, 0o600)
     try:

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import urllib.request
 
+import common
 from common import harness
 
 START_SECONDS = 60
@@ -54,8 +55,8 @@ class Member:
 class Etcd:
     """Three members, by default; use as a context."""
 
-    def __init__(self, parent, size=3):
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="etcd-", dir=parent))
+    def __init__(self, size=3):
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="etcd-", dir=common.folder()))
         self.nodes = [Member(number, self.folder) for number in range(1, size + 1)]
 
     def __enter__(self):

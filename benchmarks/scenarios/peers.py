@@ -19,8 +19,6 @@ import common
 import replicas
 from common import harness
 
-from tests.cluster.nodes import Cluster
-
 KVORUM = "kvorum"
 IDLE_WINDOW_SECONDS = 0.03
 IDLE_SHARE_MAX = 0.1  # of one core
@@ -78,20 +76,19 @@ class System:
     def start(self) -> None:
         """With an empty folder. Discards what ran before."""
         self.close()
-        parent = common.folder()
         if self.nodes > 1 and self.program:
             arguments = replicas.ARGUMENTS + self.arguments
             self.servers = [PeerServer(self.program, arguments) for _ in range(self.nodes)]
             self.server, *others = [each.start() for each in self.servers]
             replicas.attach(self.server, others)
         elif self.nodes > 1:
-            self.cluster = Cluster(self.nodes, self.arguments, proxied=False, parent=parent)
+            self.cluster = common.cluster(self.nodes, self.arguments)
             self.servers = list(self.cluster.nodes)
         else:
             if self.program:
                 self.server = PeerServer(self.program, self.arguments)
             else:
-                self.server = harness.Server(KVORUM, self.arguments, parent)
+                self.server = harness.Server(KVORUM, self.arguments, common.folder())
             self.servers = [self.server]
             self.server.start()
         self.pause()
