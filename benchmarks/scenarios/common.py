@@ -2,9 +2,11 @@
 
 import argparse
 import csv
+import math
 import os
 import pathlib
 import platform
+import socket
 import statistics
 import subprocess
 import time
@@ -104,6 +106,21 @@ def load(port, pairs, depth=64, progress=None):
     return count, time.monotonic() - before
 
 
+def fill(port, keys, size, depth=64):
+    """All keys that redis-benchmark chooses from, so that every GET finds a value."""
+    value = b"x" * size
+    return load(port, ((f"key:{i:012d}", value) for i in range(keys)), depth)
+
+
+def address(number):
+    return socket.inet_ntoa(((10 << 24) + number).to_bytes(4, "big"))
+
+
+def percentile(times, part):
+    """The smallest that is not exceeded by `part` of all."""
+    return sorted(times)[max(0, math.ceil(part * len(times)) - 1)]
+
+
 def read_oks(client, count):
     data = client.input.read(len(OK) * count)
     if data != OK * count:
@@ -166,6 +183,10 @@ def thread_times(pid):
     for thread in threads.of(pid).values():
         times[thread.name] = times.get(thread.name, 0) + thread.cpu_seconds
     return times
+
+
+def cpu_seconds(pid):
+    return sum(thread_times(pid).values())
 
 
 def thread_percents(before, after, wall):

@@ -130,8 +130,7 @@ class System:
 
     def cpu_seconds(self) -> float:
         """Without a peer's child processes."""
-        threads = (common.thread_times(server.process.pid) for server in self.servers)
-        return float(sum(sum(each.values()) for each in threads))
+        return float(sum(common.cpu_seconds(server.process.pid) for server in self.servers))
 
     def wait_for_replicas(self) -> None:
         if self.nodes > 1 and self.program:

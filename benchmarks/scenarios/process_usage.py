@@ -21,7 +21,7 @@ def children_cpu_seconds(pid: int) -> float:
         running = children(pid)
         user, system = read(pid, "stat").rpartition(")")[2].split()[13:15]
         seconds = (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-        seconds += sum(sum(common.thread_times(each).values()) for each in running)
+        seconds += sum(map(common.cpu_seconds, running))
         if children(pid) == running:  # otherwise a child may have been missed
             return seconds
 

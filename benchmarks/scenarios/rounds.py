@@ -25,9 +25,7 @@ class Side:
         self.samples = {}
 
     def fill(self, size):
-        """All keys that redis-benchmark chooses from, so that every GET finds a value."""
-        value = b"x" * size
-        common.load(self.server.port, ((f"key:{i:012d}", value) for i in range(self.keys)))
+        common.fill(self.server.port, self.keys, size)
 
     def shape(self, cell):
         return {

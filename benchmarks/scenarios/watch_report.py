@@ -34,9 +34,6 @@ class Deliveries:
             return f"{self.watchers:,} on {what}, {self.rate:,} events/s"
         return f"{self.watchers:,} on {what}, {self.writers} × {self.pipeline} writes"
 
-    def fields(self):
-        return dataclasses.asdict(self)
-
     def arguments(self):
         arguments = ["--watched", self.watched, "--watchers", self.watchers]
         arguments += ["--writers", self.writers]
@@ -57,12 +54,11 @@ class Writes:
     watchers: int
     clients: int
     pipeline: int
+    command = "SET"
+    size = 64  # of a value
 
     def name(self):
         return f"{self.watched} {self.watchers} {self.clients} {self.pipeline}"
-
-    def fields(self):
-        return dataclasses.asdict(self)
 
 
 def ratios(ours, theirs, field):
