@@ -6,7 +6,6 @@ alternating rounds. results-nodes.json and table-nodes.md are what comes out.
 import dataclasses
 import itertools
 import json
-import pathlib
 import shutil
 import statistics
 import subprocess
@@ -42,10 +41,6 @@ WANTED = {
     **{("lease read", clients, "etcd"): ("rps", 15) for clients in (50, 200)},
     **{("eventual read", clients, "etcd"): ("rps", 15) for clients in (50, 200)},
 }
-INSTALL = """On Debian 12, what is missing comes with
-  bash -c 'source tools/common.sh; install_packages build run test bench'
-  cmake --preset release -DKVORUM_BENCHMARKS=ON
-  cmake --build --preset release --target kvorum load"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -142,11 +137,8 @@ def measure(program, cells, sides, rounds, seconds):
 
 def ratio(results, cell, other, field):
     """The median over the rounds of kvorum / other, measured shortly after each other."""
-    pairs = zip(results["samples"]["kvorum"][cell.name()], results["samples"][other][cell.name()])
-    return statistics.median(
-        kvorum[field] / beside[field] if beside[field] else float("inf")
-        for kvorum, beside in pairs
-    )
+    ours, theirs = (results["samples"][side][cell.name()] for side in ("kvorum", other))
+    return statistics.median(report.ratios(ours, theirs, field))
 
 
 def verdict(results, cell, other):
@@ -170,14 +162,9 @@ def speed_table(results, cells):
                 continue
             ours = results["samples"]["kvorum"][cell.name()]
             row = [cell.workload, str(cell.clients), cell.to, other]
-            row += [
-                f"{report.median(s, 'rps'):,.0f} ±{report.spread(s):.0f}%" for s in (theirs, ours)
-            ]
+            row += map(report.rate, (theirs, ours))
             row.append(f"{ratio(results, cell, other, 'rps'):.2f}")
-            row += [
-                f"{report.median(s, 'p50_ms'):.3g}/{report.median(s, 'p99_ms'):.3g}"
-                for s in (theirs, ours)
-            ]
+            row += map(report.latencies, (theirs, ours))
             rows.append(row + [verdict(results, cell, other)])
     return report.markdown(rows)
 
@@ -228,19 +215,9 @@ def document(results, cells):
     return "\n\n".join(parts) + "\n"
 
 
-def program_of(options):
-    """The load generator; ends with what to install when something is not there."""
-    program = pathlib.Path(options.load or ROOT / "build/release/benchmarks/load")
-    missing = [name for name in (ETCD_PROGRAM, "redis-server") if shutil.which(name) is None]
-    if not program.exists():
-        missing.append(str(program))
-    if missing:
-        sys.exit(f"--nodes {options.nodes} needs {', '.join(missing)}.\n{INSTALL}")
-    return program
-
-
 def run(options):
-    program = program_of(options)
+    missing = [name for name in (ETCD_PROGRAM, "redis-server") if shutil.which(name) is None]
+    program = common.generator(options.load, "load", f"--nodes {options.nodes}", missing)
     rounds = options.rounds or (3 if options.quick else 5)
     seconds = options.seconds or (0.8 if options.quick else 1.5)
     placements = ("leader",) if options.quick else ("leader", "all")
@@ -268,13 +245,4 @@ def run(options):
         "cells": [dataclasses.asdict(cell) for cell in cells],
         "samples": {side.name: side.samples for side in sides},
     }
-    write(options.out or ROOT / "build/bench", results, cells)
-
-
-def write(out, results, cells):
-    out.mkdir(parents=True, exist_ok=True)
-    (out / "results-nodes.json").write_text(json.dumps(results, indent=2) + "\n")
-    text = document(results, cells)
-    (out / "table-nodes.md").write_text(text)
-    print(text, end="")
-    print(f"\nwritten to {out}: results-nodes.json, table-nodes.md")
+    report.save(options.out or ROOT / "build/bench", "-nodes", results, document(results, cells))

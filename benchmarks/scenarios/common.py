@@ -9,6 +9,7 @@ import platform
 import socket
 import statistics
 import subprocess
+import sys
 import time
 
 from tests.clients import harness, threads
@@ -20,6 +21,10 @@ harness.cache_arguments.clear()  # measured is what users run
 OK = b"+OK\r\n"
 CALIBRATION_SECONDS = 0.3
 REQUESTS_MIN = 500
+INSTALL = """On Debian 12, what is missing comes with
+  bash -c 'source tools/common.sh; install_packages build run test bench'
+  cmake --preset release -DKVORUM_BENCHMARKS=ON
+  cmake --build --preset release --target kvorum"""
 
 
 def folder():
@@ -39,6 +44,16 @@ def use_binary(path):
     """Makes `path` (None: what is built, or $KVORUM_BINARY) the kvorum that harness starts."""
     if path is not None:
         os.environ["KVORUM_BINARY"] = str(pathlib.Path(path).resolve())
+
+
+def generator(path, target, who="this benchmark", missing=()):
+    """The load generator. Ends with what to install if it or something else is `missing`."""
+    program = pathlib.Path(path or ROOT / "build/release/benchmarks" / target)
+    if not program.exists():
+        missing = [*missing, str(program)]
+    if missing:
+        sys.exit(f"{who} needs {', '.join(missing)}.\n{INSTALL} {target}")
+    return program
 
 
 def cluster(size, arguments=()):

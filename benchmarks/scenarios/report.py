@@ -20,9 +20,6 @@ class Cell:
     def name(self):
         return f"{self.command} {self.size} {self.clients} {self.pipeline}"
 
-    def fields(self):
-        return dataclasses.asdict(self)
-
 
 def median(samples, field):
     return statistics.median(sample[field] for sample in samples)
@@ -32,6 +29,19 @@ def spread(samples):
     """Half the range of throughput, in percent of its median."""
     values = [sample["rps"] for sample in samples]
     return 50 * (max(values) - min(values)) / statistics.median(values)
+
+
+def rate(samples):
+    return f"{median(samples, 'rps'):,.0f} ±{spread(samples):.0f}%"
+
+
+def latencies(samples):
+    return f"{median(samples, 'p50_ms'):.3g}/{median(samples, 'p99_ms'):.3g}"
+
+
+def ratios(ours, theirs, field):
+    """Of the rounds, in which they were measured shortly after each other."""
+    return [a[field] / b[field] if b[field] else float("inf") for a, b in zip(ours, theirs)]
 
 
 def ratio(cell, field):
@@ -73,9 +83,9 @@ def table(results):
     rows = [head]
     for cell in results["cells"]:
         row = [cell["command"], f"{cell['size']} B", str(cell["clients"]), str(cell["pipeline"])]
-        row += [f"{median(s, 'rps'):,.0f} ±{spread(s):.0f}%" for s in cell["samples"]]
+        row += map(rate, cell["samples"])
         row.append(f"{ratio(cell, 'rps'):.2f}")
-        row += [f"{median(s, 'p50_ms'):.3g}/{median(s, 'p99_ms'):.3g}" for s in cell["samples"]]
+        row += map(latencies, cell["samples"])
         rows.append(row + [verdict(cell)])
     about = (
         f"{describe(results['machine'])}. Medians of {results['rounds']} alternating rounds, "
@@ -92,6 +102,12 @@ FONT = 'font-family="sans-serif" font-size="12" fill="#1c2733"'
 
 def text(x, y, content, extra=""):
     return f'<text x="{x:.0f}" y="{y:.0f}" {FONT} {extra}>{html.escape(content)}</text>'
+
+
+def svg(width, height, parts):
+    size = f'width="{width}" height="{height}"'
+    head = f'<svg xmlns="http://www.w3.org/2000/svg" {size} viewBox="0 0 {width} {height}">'
+    return "\n".join([head, f'<rect {size} fill="white"/>', *parts, "</svg>\n"])
 
 
 def bars(cell, top, scale):
@@ -139,22 +155,24 @@ def plot(results):
         x = 20 + 130 * index
         legend.append(f'<rect x="{x}" y="29" width="12" height="12" fill="{COLORS[index]}"/>')
         legend.append(text(x + 18, 39, name))
-    return "\n".join(
-        [
-            f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{top}" '
-            f'viewBox="0 0 {WIDTH} {top}">',
-            f'<rect width="{WIDTH}" height="{top}" fill="white"/>',
-            *legend,
-            *parts,
-            "</svg>\n",
-        ]
-    )
+    return svg(WIDTH, top, legend + parts)
 
 
-def write(out, results):
+def save(out, suffix, results, document, plots=()):
+    """Writes the results, their document and the (name, SVG) of `plots`. Prints the document."""
+    data = json.dumps(results, indent=2) + "\n"
+    files = {f"results{suffix}.json": data, f"table{suffix}.md": document, **dict(plots)}
     out.mkdir(parents=True, exist_ok=True)
-    (out / "results.json").write_text(json.dumps(results, indent=2) + "\n")
-    (out / "table.md").write_text(table(results))
-    (out / "throughput.svg").write_text(plot(results))
-    print(table(results), end="")
-    print(f"\nwritten to {out}: results.json, table.md, throughput.svg")
+    for name, content in files.items():
+        (out / name).write_text(content)
+    print(f"{document}\nwritten to {out}: {', '.join(files)}")
+
+
+def write(out, machine, rounds, cells, sides):
+    measured = [
+        {**dataclasses.asdict(cell), "samples": [side.samples[cell.name()] for side in sides]}
+        for cell in cells
+    ]
+    names = [side.name for side in sides]
+    results = {"machine": machine, "rounds": rounds, "sides": names, "cells": measured}
+    save(out, "", results, table(results), [("throughput.svg", plot(results))])

@@ -9,10 +9,6 @@ import sys
 from common import harness
 
 GENERATOR_SECONDS_MAX = 300
-INSTALL = """On Debian 12, what is missing comes with
-  bash -c 'source tools/common.sh; install_packages build run test bench'
-  cmake --preset release -DKVORUM_BENCHMARKS=ON
-  cmake --build --preset release --target kvorum watch_load"""
 
 
 class Generator:

@@ -5,6 +5,7 @@ import statistics
 
 import common
 import report
+from report import ratios
 
 # What kvorum has to reach: deliveries a second, their ratio to etcd's, and how much of the writes a
 # second remains with idle watchers, and with history.
@@ -61,11 +62,6 @@ class Writes:
         return f"{self.watched} {self.watchers} {self.clients} {self.pipeline}"
 
 
-def ratios(ours, theirs, field):
-    """Of the rounds, in which they were measured shortly after each other."""
-    return [a[field] / b[field] if b[field] else float("inf") for a, b in zip(ours, theirs)]
-
-
 def verdict(got, wanted):
     return f">= {wanted:,}: {'met' if got >= wanted else 'MISSED'}"
 
@@ -98,9 +94,7 @@ def deliveries_table(part, cells):
 
 
 def latencies(samples):
-    medians = (report.median(samples, field) for field in ("p50_ms", "p99_ms"))
-    highest = max(sample["max_ms"] for sample in samples)
-    return "/".join(f"{value:.3g}" for value in (*medians, highest))
+    return f"{report.latencies(samples)}/{max(sample['max_ms'] for sample in samples):.3g}"
 
 
 def writes_table(pairs, others, ours):
@@ -112,7 +106,7 @@ def writes_table(pairs, others, ours):
         ratio = statistics.median(got)
         row = [title]
         both = (theirs, samples)
-        row += [f"{report.median(s, 'rps'):,.0f} ±{report.spread(s):.0f}%" for s in both]
+        row += map(report.rate, both)
         row += [f"{ratio:.3f}", " ".join(f"{each:.2f}" for each in got)]
         row.append("/".join(f"{report.median(s, 'p50_ms'):.3g}" for s in both))
         row.append("/".join(f"{report.median(s, 'server_us'):.2f}" for s in both))
