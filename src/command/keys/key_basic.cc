@@ -28,7 +28,8 @@ std::string value_of(Keyspace& keys, std::string_view key) {
 
 // The value keeps its deadline under the new name. A target that is overwritten keeps its place in
 // the order of creation, because SCAN must never miss a name that exists all the time.
-void rename_to(Keyspace& keys, Args args, IfTargetExists policy, ReplyWriter& reply) {
+template <IfTargetExists policy>
+void rename_to(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::string_view from = args[1];
   const std::string_view to = args[2];
   const bool refuse = policy == IfTargetExists::kRefuse;
@@ -114,14 +115,6 @@ void type(Keyspace& keys, Args args, ReplyWriter& reply) {
 // As in Redis, due keys count until they are removed.
 void dbsize(Keyspace& keys, Args, ReplyWriter& reply) {
   reply.integer(static_cast<int64_t>(keys.keys().counts(keys.database()).keys));
-}
-
-void rename(Keyspace& keys, Args args, ReplyWriter& reply) {
-  rename_to(keys, args, IfTargetExists::kReplace, reply);
-}
-
-void renamenx(Keyspace& keys, Args args, ReplyWriter& reply) {
-  rename_to(keys, args, IfTargetExists::kRefuse, reply);
 }
 
 // Older versions refuse another database when they execute the command.
@@ -297,7 +290,7 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .complexity = "O(N) where N is the length of the value",
      .summary = "Gives a key another name, replacing what has it",
      .syntax = "key newkey",
-     .handler = Write{rename, handled_value}},
+     .handler = Write{rename_to<IfTargetExists::kReplace>, handled_value}},
     {.name = "renamenx",
      .arity = 3,
      .flags = kFlagWrite | kFlagFast | kFlagMovesValues,
@@ -308,7 +301,7 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .complexity = "O(N) where N is the length of the value",
      .summary = "Gives a key another name that no key has",
      .syntax = "key newkey",
-     .handler = Write{renamenx, handled_value}},
+     .handler = Write{rename_to<IfTargetExists::kRefuse>, handled_value}},
     {.name = "copy",
      .arity = -3,
      .flags = kFlagWrite | kFlagDenyOom,

@@ -82,11 +82,13 @@ bool allows(const ExpireOptions& options, UnixMillis deadline, int64_t when) {
   return true;
 }
 
-bool check(const ExpireCommand& command, Args args, ReplyWriter& reply) {
+template <const ExpireCommand& command>
+bool check_expire_key(Args args, ReplyWriter& reply) {
   return parse_expire_options(args, reply) && parse_time(command, args[2], 0, reply);
 }
 
-void run(const ExpireCommand& command, Keyspace& keys, Args args, ReplyWriter& reply) {
+template <const ExpireCommand& command>
+void expire_key(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<ExpireOptions> options = parse_expire_options(args, reply);
   if (!options) return;
   const std::optional<int64_t> when = parse_time(command, args[2], keys.now(), reply);
@@ -102,57 +104,13 @@ void run(const ExpireCommand& command, Keyspace& keys, Args args, ReplyWriter& r
 }
 
 // -2: no such key, -1: no deadline.
-void write_deadline(Keyspace& keys, std::string_view key, TimeUnit unit, TimeBase base,
-                    ReplyWriter& reply) {
-  const std::optional<KeyHeader> header = keys.find_header(key);
+template <TimeUnit unit, TimeBase base>
+void write_deadline(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::optional<KeyHeader> header = keys.find_header(args[1]);
   if (!header) return reply.integer(-2);
   if (header->deadline == 0) return reply.integer(-1);
   const UnixMillis time = base == TimeBase::kNow ? header->deadline - keys.now() : header->deadline;
   reply.integer(static_cast<int64_t>(unit == TimeUnit::kSeconds ? (time + 500) / 1000 : time));
-}
-
-void expire(Keyspace& keys, Args args, ReplyWriter& reply) {
-  run(kExpire, keys, args, reply);
-}
-bool check_expire(Args args, ReplyWriter& reply) {
-  return check(kExpire, args, reply);
-}
-
-void pexpire(Keyspace& keys, Args args, ReplyWriter& reply) {
-  run(kPexpire, keys, args, reply);
-}
-bool check_pexpire(Args args, ReplyWriter& reply) {
-  return check(kPexpire, args, reply);
-}
-
-void expireat(Keyspace& keys, Args args, ReplyWriter& reply) {
-  run(kExpireAt, keys, args, reply);
-}
-bool check_expireat(Args args, ReplyWriter& reply) {
-  return check(kExpireAt, args, reply);
-}
-
-void pexpireat(Keyspace& keys, Args args, ReplyWriter& reply) {
-  run(kPexpireAt, keys, args, reply);
-}
-bool check_pexpireat(Args args, ReplyWriter& reply) {
-  return check(kPexpireAt, args, reply);
-}
-
-void ttl(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_deadline(keys, args[1], TimeUnit::kSeconds, TimeBase::kNow, reply);
-}
-
-void pttl(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_deadline(keys, args[1], TimeUnit::kMilliseconds, TimeBase::kNow, reply);
-}
-
-void expiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_deadline(keys, args[1], TimeUnit::kSeconds, TimeBase::kEpoch, reply);
-}
-
-void pexpiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_deadline(keys, args[1], TimeUnit::kMilliseconds, TimeBase::kEpoch, reply);
 }
 
 void persist(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -173,8 +131,8 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .complexity = "O(1)",
      .summary = "Sets the time to live of a key in seconds",
      .syntax = "key seconds [NX | XX | GT | LT]",
-     .handler = Write{expire, handled_value},
-     .check = check_expire},
+     .handler = Write{expire_key<kExpire>, handled_value},
+     .check = check_expire_key<kExpire>},
     {.name = "pexpire",
      .arity = -3,
      .flags = kFlagWrite | kFlagFast,
@@ -185,8 +143,8 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .complexity = "O(1)",
      .summary = "Sets the time to live of a key in milliseconds",
      .syntax = "key milliseconds [NX | XX | GT | LT]",
-     .handler = Write{pexpire, handled_value},
-     .check = check_pexpire},
+     .handler = Write{expire_key<kPexpire>, handled_value},
+     .check = check_expire_key<kPexpire>},
     {.name = "expireat",
      .arity = -3,
      .flags = kFlagWrite | kFlagFast,
@@ -197,8 +155,8 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .complexity = "O(1)",
      .summary = "Sets the second at which a key is removed",
      .syntax = "key unix-time-seconds [NX | XX | GT | LT]",
-     .handler = Write{expireat, handled_value},
-     .check = check_expireat},
+     .handler = Write{expire_key<kExpireAt>, handled_value},
+     .check = check_expire_key<kExpireAt>},
     {.name = "pexpireat",
      .arity = -3,
      .flags = kFlagWrite | kFlagFast,
@@ -209,8 +167,8 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .complexity = "O(1)",
      .summary = "Sets the millisecond at which a key is removed",
      .syntax = "key unix-time-milliseconds [NX | XX | GT | LT]",
-     .handler = Write{pexpireat, handled_value},
-     .check = check_pexpireat},
+     .handler = Write{expire_key<kPexpireAt>, handled_value},
+     .check = check_expire_key<kPexpireAt>},
     {.name = "ttl",
      .arity = 2,
      .flags = kFlagReadOnly | kFlagFast,
@@ -221,7 +179,7 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .summary = "Gives the time to live of a key in seconds",
      .syntax = "key",
      .tips = "nondeterministic_output",
-     .handler = Read{ttl}},
+     .handler = Read{write_deadline<TimeUnit::kSeconds, TimeBase::kNow>}},
     {.name = "pttl",
      .arity = 2,
      .flags = kFlagReadOnly | kFlagFast,
@@ -232,7 +190,7 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .summary = "Gives the time to live of a key in milliseconds",
      .syntax = "key",
      .tips = "nondeterministic_output",
-     .handler = Read{pttl}},
+     .handler = Read{write_deadline<TimeUnit::kMilliseconds, TimeBase::kNow>}},
     {.name = "expiretime",
      .arity = 2,
      .flags = kFlagReadOnly | kFlagFast,
@@ -242,7 +200,7 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .complexity = "O(1)",
      .summary = "Gives the second at which a key is removed",
      .syntax = "key",
-     .handler = Read{expiretime}},
+     .handler = Read{write_deadline<TimeUnit::kSeconds, TimeBase::kEpoch>}},
     {.name = "pexpiretime",
      .arity = 2,
      .flags = kFlagReadOnly | kFlagFast,
@@ -252,7 +210,7 @@ constexpr CommandSpec kKeyExpiryRows[] = {
      .complexity = "O(1)",
      .summary = "Gives the millisecond at which a key is removed",
      .syntax = "key",
-     .handler = Read{pexpiretime}},
+     .handler = Read{write_deadline<TimeUnit::kMilliseconds, TimeBase::kEpoch>}},
     {.name = "persist",
      .arity = 2,
      .flags = kFlagWrite | kFlagFast,

@@ -61,9 +61,20 @@ void set_plain(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.ok();
 }
 
-void set_with_time(Keyspace& keys, Args args, TimeUnit unit, std::string_view name,
-                   ReplyWriter& reply) {
-  const auto deadline = parse_deadline(args[2], unit, TimeBase::kNow, keys.now(), name, reply);
+std::optional<UnixMillis> parse_setex(Args args, TimeUnit unit, UnixMillis now,
+                                      ReplyWriter& reply) {
+  const std::string_view name = unit == TimeUnit::kSeconds ? "setex" : "psetex";
+  return parse_deadline(args[2], unit, TimeBase::kNow, now, name, reply);
+}
+
+template <TimeUnit unit>
+bool check_setex(Args args, ReplyWriter& reply) {
+  return parse_setex(args, unit, 0, reply).has_value();
+}
+
+template <TimeUnit unit>
+void setex(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const auto deadline = parse_setex(args, unit, keys.now(), reply);
   if (!deadline) return;
   keys.put(args[1], keys.open_header(args[1]), args[3],
            {.deadline = *deadline, .event = events::kSet, .announce_deadline = true});
@@ -74,11 +85,6 @@ bool check_pairs(Args args, std::string_view name, ReplyWriter& reply) {
   if (args.size() % 2 == 1) return true;
   write_wrong_arity(name, reply);
   return false;
-}
-
-bool check_time(std::string_view text, TimeUnit unit, TimeBase base, std::string_view name,
-                ReplyWriter& reply) {
-  return parse_deadline(text, unit, base, 0, name, reply).has_value();
 }
 
 void get(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -94,8 +100,7 @@ bool check_set(Args args, ReplyWriter& reply) {
     reply.error(errors::kSyntax);
     return false;
   }
-  return !options->has_time ||
-         check_time(options->time, options->unit, options->base, "set", reply);
+  return deadline_in(*options, 0, "set", reply).has_value();
 }
 
 void set(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -153,22 +158,6 @@ void setnx(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(1);
 }
 
-void setex(Keyspace& keys, Args args, ReplyWriter& reply) {
-  set_with_time(keys, args, TimeUnit::kSeconds, "setex", reply);
-}
-
-bool check_setex(Args args, ReplyWriter& reply) {
-  return check_time(args[2], TimeUnit::kSeconds, TimeBase::kNow, "setex", reply);
-}
-
-void psetex(Keyspace& keys, Args args, ReplyWriter& reply) {
-  set_with_time(keys, args, TimeUnit::kMilliseconds, "psetex", reply);
-}
-
-bool check_psetex(Args args, ReplyWriter& reply) {
-  return check_time(args[2], TimeUnit::kMilliseconds, TimeBase::kNow, "psetex", reply);
-}
-
 uint64_t returned_string(Keyspace& keys, Args args) {
   const std::optional<Record> stored = keys.keys().stored(args[1]);
   return stored && holds_string(*stored) ? StringValue(keys.view(), stored).size() : 0;
@@ -201,19 +190,14 @@ void getex(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<StringValue> value = open_returned(keys, args[1], reply);
   if (!value) return;
   if (!value->exists()) return reply.null();
-  UnixMillis deadline = 0;
-  if (options->has_time) {
-    const auto time =
-        parse_deadline(options->time, options->unit, options->base, keys.now(), "getex", reply);
-    if (!time) return;
-    deadline = *time;
-  }
+  const std::optional<UnixMillis> deadline = deadline_in(*options, keys.now(), "getex", reply);
+  if (!deadline) return;
   const KeyHeader old = *value->header();
   write_whole_string(*value, reply);
-  if (options->has_time && deadline <= keys.now()) {
+  if (options->has_time && *deadline <= keys.now()) {
     keys.remove(args[1], old, events::kDel);
   } else if (options->has_time) {
-    keys.set_deadline(args[1], old, deadline, events::kExpire);
+    keys.set_deadline(args[1], old, *deadline, events::kExpire);
   } else if (options->persist && old.deadline != 0) {
     keys.set_deadline(args[1], old, 0, events::kPersist);
   }
@@ -318,8 +302,8 @@ constexpr CommandSpec kStringBasicRows[] = {
      .complexity = "O(1)",
      .summary = "Makes a key hold a string for some seconds",
      .syntax = "key seconds value",
-     .handler = Write{setex},
-     .check = check_setex},
+     .handler = Write{setex<TimeUnit::kSeconds>},
+     .check = check_setex<TimeUnit::kSeconds>},
     {.name = "psetex",
      .arity = 4,
      .flags = kFlagWrite | kFlagDenyOom,
@@ -330,8 +314,8 @@ constexpr CommandSpec kStringBasicRows[] = {
      .complexity = "O(1)",
      .summary = "Makes a key hold a string for some milliseconds",
      .syntax = "key milliseconds value",
-     .handler = Write{psetex},
-     .check = check_psetex},
+     .handler = Write{setex<TimeUnit::kMilliseconds>},
+     .check = check_setex<TimeUnit::kMilliseconds>},
     {.name = "getset",
      .arity = 3,
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,

@@ -118,7 +118,8 @@ void hdel(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 enum class HashPart : uint8_t { kFields, kValues, kBoth };
 
-void write_hash(Keyspace& keys, Args args, HashPart part, ReplyWriter& reply) {
+template <HashPart part>
+void write_hash(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Hash> hash = find_hash(keys, args[1], reply);
   if (!hash) return;
   if (!spend_elements(keys, hash->count(), reply)) return;
@@ -129,18 +130,6 @@ void write_hash(Keyspace& keys, Args args, HashPart part, ReplyWriter& reply) {
     if (part != HashPart::kFields) reply.bulk(found.value);
     return true;
   });
-}
-
-void hgetall(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_hash(keys, args, HashPart::kBoth, reply);
-}
-
-void hkeys(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_hash(keys, args, HashPart::kFields, reply);
-}
-
-void hvals(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_hash(keys, args, HashPart::kValues, reply);
 }
 
 bool check_hincrby(Args args, ReplyWriter& reply) {
@@ -374,7 +363,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Gives every field of a hash with its value",
      .syntax = "key",
      .tips = "nondeterministic_output_order",
-     .handler = Read{hgetall},
+     .handler = Read{write_hash<HashPart::kBoth>},
      .level = kDataTypes},
     {.name = "hkeys",
      .arity = 2,
@@ -386,7 +375,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Gives the names of all fields of a hash",
      .syntax = "key",
      .tips = "nondeterministic_output_order",
-     .handler = Read{hkeys},
+     .handler = Read{write_hash<HashPart::kFields>},
      .level = kDataTypes},
     {.name = "hvals",
      .arity = 2,
@@ -398,7 +387,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Gives the values of all fields of a hash",
      .syntax = "key",
      .tips = "nondeterministic_output_order",
-     .handler = Read{hvals},
+     .handler = Read{write_hash<HashPart::kValues>},
      .level = kDataTypes},
     {.name = "hincrby",
      .arity = 4,

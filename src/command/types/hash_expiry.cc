@@ -137,7 +137,8 @@ int64_t expire_field(Keyspace& keys, HashEdit& hash, std::string_view field,
   return kDone;
 }
 
-void expire_fields(Keyspace& keys, Args args, const FieldTime& time, ReplyWriter& reply) {
+template <const FieldTime& time>
+void hexpire(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<HashEdit> hash = open_hash(keys, args[1], reply);
   if (!hash) return;
   const std::optional<FieldExpiry> expiry = parse_expiry(args, time, keys.now(), reply);
@@ -147,11 +148,6 @@ void expire_fields(Keyspace& keys, Args args, const FieldTime& time, ReplyWriter
     reply.integer(expire_field(keys, *hash, field, *expiry));
   }
   hash->finish();
-}
-
-template <const FieldTime& time>
-void hexpire(Keyspace& keys, Args args, ReplyWriter& reply) {
-  expire_fields(keys, args, time, reply);
 }
 
 void hpersist(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -169,7 +165,8 @@ void hpersist(Keyspace& keys, Args args, ReplyWriter& reply) {
   hash->finish();
 }
 
-void write_times(Keyspace& keys, Args args, TimeUnit unit, TimeBase base, ReplyWriter& reply) {
+template <TimeUnit unit, TimeBase base>
+void write_times(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Hash> hash = find_hash(keys, args[1], reply);
   if (!hash) return;
   const std::optional<Args> fields = parse_fields(args, 2, 1, kNoFields, reply);
@@ -185,19 +182,6 @@ void write_times(Keyspace& keys, Args args, TimeUnit unit, TimeBase base, ReplyW
     const UnixMillis seconds = base == TimeBase::kNow ? (time + 999) / 1000 : time / 1000;
     reply.integer(static_cast<int64_t>(unit == TimeUnit::kSeconds ? seconds : time));
   }
-}
-
-void httl(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kSeconds, TimeBase::kNow, reply);
-}
-void hpttl(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kMilliseconds, TimeBase::kNow, reply);
-}
-void hexpiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kSeconds, TimeBase::kEpoch, reply);
-}
-void hpexpiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kMilliseconds, TimeBase::kEpoch, reply);
 }
 
 // The fields begin at args[4] or later. Taking an option for a field hardly matters.
@@ -422,11 +406,14 @@ constexpr CommandSpec kHashExpiryRows[] = {
                "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields:integer field "
                "[field ...]",
                hexpire<kHPExpireAtTime>),
-    time_row("httl", "Gives the seconds until fields of a hash expire", httl),
-    time_row("hpttl", "Gives the milliseconds until fields of a hash expire", hpttl),
-    time_row("hexpiretime", "Gives the Unix time in seconds at which fields expire", hexpiretime),
+    time_row("httl", "Gives the seconds until fields of a hash expire",
+             write_times<TimeUnit::kSeconds, TimeBase::kNow>),
+    time_row("hpttl", "Gives the milliseconds until fields of a hash expire",
+             write_times<TimeUnit::kMilliseconds, TimeBase::kNow>),
+    time_row("hexpiretime", "Gives the Unix time in seconds at which fields expire",
+             write_times<TimeUnit::kSeconds, TimeBase::kEpoch>),
     time_row("hpexpiretime", "Gives the Unix time in milliseconds at which fields expire",
-             hpexpiretime),
+             write_times<TimeUnit::kMilliseconds, TimeBase::kEpoch>),
     {.name = "hpersist",
      .arity = -5,
      .flags = kFlagWrite | kFlagFast,

@@ -22,7 +22,8 @@ constexpr Blocking kWaitsToPopSeveral = waits_to_mpop(elements_at);
 constexpr Blocking kWaitsToMove{
     .timeout = last_argument, .serves = elements_at, .only_first_key = true, .with_key = unchanged};
 
-void pop_first(Keyspace& keys, Args args, Side side, ReplyWriter& reply) {
+template <Side side>
+void pop_first(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_last_timeout(args, reply)) return;
   for (std::string_view key : args.subspan(1, args.size() - 2)) {
     std::optional<ListEdit> list = open_list(keys, key, reply);
@@ -35,13 +36,6 @@ void pop_first(Keyspace& keys, Args args, Side side, ReplyWriter& reply) {
     return list->finish();
   }
   reply.null_array();
-}
-
-void blpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  pop_first(keys, args, Side::kLeft, reply);
-}
-void brpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  pop_first(keys, args, Side::kRight, reply);
 }
 
 bool check_blmove(Args args, ReplyWriter& reply) {
@@ -76,7 +70,7 @@ constexpr CommandSpec kListBlockingRows[] = {
      .complexity = "O(N) where N is the number of keys",
      .summary = "Removes the first element of a list and gives it, once there is one",
      .syntax = "key [key ...] timeout:double",
-     .handler = Write{blpop, handled_by_pop, &kWaitsToPop},
+     .handler = Write{pop_first<Side::kLeft>, handled_by_pop, &kWaitsToPop},
      .check = check_last_timeout,
      .level = kDataTypes},
     {.name = "brpop",
@@ -89,7 +83,7 @@ constexpr CommandSpec kListBlockingRows[] = {
      .complexity = "O(N) where N is the number of keys",
      .summary = "Removes the last element of a list and gives it, once there is one",
      .syntax = "key [key ...] timeout:double",
-     .handler = Write{brpop, handled_by_pop, &kWaitsToPop},
+     .handler = Write{pop_first<Side::kRight>, handled_by_pop, &kWaitsToPop},
      .check = check_last_timeout,
      .level = kDataTypes},
     {.name = "blmove",

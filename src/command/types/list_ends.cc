@@ -54,7 +54,8 @@ std::optional<Side> parse_side(std::string_view text, ReplyWriter& reply) {
 
 enum class IfNoList : uint8_t { kCreate, kDoNothing };
 
-void push(Keyspace& keys, Args args, Side side, IfNoList policy, ReplyWriter& reply) {
+template <Side side, IfNoList policy>
+void push(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<ListEdit> list = open_list(keys, args[1], reply);
   if (!list) return;
   if (list->count() == 0 && policy == IfNoList::kDoNothing) return reply.integer(0);
@@ -63,42 +64,24 @@ void push(Keyspace& keys, Args args, Side side, IfNoList policy, ReplyWriter& re
   reply.integer(static_cast<int64_t>(list->count()));
 }
 
-void lpush(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kLeft, IfNoList::kCreate, reply);
-}
-
-void rpush(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kRight, IfNoList::kCreate, reply);
-}
-
-void lpushx(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kLeft, IfNoList::kDoNothing, reply);
-}
-
-void rpushx(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kRight, IfNoList::kDoNothing, reply);
-}
-
 // The count of LPOP and RPOP. nullopt: an error reply was written.
-std::optional<uint64_t> parse_pop_count(Args args, std::string_view command, ReplyWriter& reply) {
+std::optional<uint64_t> parse_pop_count(Args args, Side side, ReplyWriter& reply) {
   if (args.size() == 2) return 1;
   if (args.size() == 3) {
     return parse_at_least(args[2], 0, "ERR value is out of range, must be positive", reply);
   }
-  write_wrong_arity(command, reply);
+  write_wrong_arity(side == Side::kLeft ? "lpop" : "rpop", reply);
   return std::nullopt;
 }
 
-bool check_lpop(Args args, ReplyWriter& reply) {
-  return parse_pop_count(args, "lpop", reply).has_value();
+template <Side side>
+bool check_pop(Args args, ReplyWriter& reply) {
+  return parse_pop_count(args, side, reply).has_value();
 }
 
-bool check_rpop(Args args, ReplyWriter& reply) {
-  return parse_pop_count(args, "rpop", reply).has_value();
-}
-
-void pop(Keyspace& keys, Args args, Side side, std::string_view command, ReplyWriter& reply) {
-  const std::optional<uint64_t> count = parse_pop_count(args, command, reply);
+template <Side side>
+void pop(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::optional<uint64_t> count = parse_pop_count(args, side, reply);
   if (!count) return;
   std::optional<ListEdit> list = open_list(keys, args[1], reply);
   if (!list) return;
@@ -115,14 +98,6 @@ void pop(Keyspace& keys, Args args, Side side, std::string_view command, ReplyWr
 std::optional<HandledValue> popped(Args args) {
   const std::optional<int64_t> count = args.size() > 2 ? parse_integer(args[2]) : 1;
   return HandledValue{.key = args[1], .elements_max = static_cast<uint64_t>(count.value_or(0))};
-}
-
-void lpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  pop(keys, args, Side::kLeft, "lpop", reply);
-}
-
-void rpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  pop(keys, args, Side::kRight, "rpop", reply);
 }
 
 // As in Redis, the element first arrives at its target and then leaves its source.
@@ -277,14 +252,18 @@ constexpr CommandSpec pop_row(std::string_view name, std::string_view summary,
 }
 
 constexpr CommandSpec kListEndsRows[] = {
-    push_row("lpush", "1.0.0", "Adds elements at the left end of a list", lpush, pushed_to_list),
-    push_row("rpush", "1.0.0", "Adds elements at the right end of a list", rpush, pushed_to_list),
-    push_row("lpushx", "2.2.0", "Adds elements at the left end of a list that exists", lpushx),
-    push_row("rpushx", "2.2.0", "Adds elements at the right end of a list that exists", rpushx),
-    pop_row("lpop", "Removes elements from the left end of a list and gives them", lpop,
-            check_lpop),
-    pop_row("rpop", "Removes elements from the right end of a list and gives them", rpop,
-            check_rpop),
+    push_row("lpush", "1.0.0", "Adds elements at the left end of a list",
+             push<Side::kLeft, IfNoList::kCreate>, pushed_to_list),
+    push_row("rpush", "1.0.0", "Adds elements at the right end of a list",
+             push<Side::kRight, IfNoList::kCreate>, pushed_to_list),
+    push_row("lpushx", "2.2.0", "Adds elements at the left end of a list that exists",
+             push<Side::kLeft, IfNoList::kDoNothing>),
+    push_row("rpushx", "2.2.0", "Adds elements at the right end of a list that exists",
+             push<Side::kRight, IfNoList::kDoNothing>),
+    pop_row("lpop", "Removes elements from the left end of a list and gives them", pop<Side::kLeft>,
+            check_pop<Side::kLeft>),
+    pop_row("rpop", "Removes elements from the right end of a list and gives them",
+            pop<Side::kRight>, check_pop<Side::kRight>),
     {.name = "lmove",
      .arity = 5,
      .flags = kFlagWrite | kFlagDenyOom,
