@@ -5,6 +5,7 @@
 
 #include "command/streams/stream_common.h"
 #include "command/streams/stream_idempotence.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -236,10 +237,6 @@ std::optional<SetIdOptions> parse_xsetid(Args args, ReplyWriter& reply) {
   return options;
 }
 
-bool check_xsetid(Args args, ReplyWriter& reply) {
-  return parse_xsetid(args, reply).has_value();
-}
-
 // The error if the stream cannot have these ids; empty if it can.
 std::string_view refusal_of(const SetIdOptions& options, Stream& stream) {
   if (options.last < stream.head().max_deleted) {
@@ -412,7 +409,7 @@ constexpr CommandSpec kStreamBasicRows[] = {
      .syntax = "key last-id [ENTRIESADDED entries_added:integer] [MAXDELETEDID "
                "max_deleted_entry_id]",
      .handler = Write{xsetid},
-     .check = check_xsetid,
+     .check = parses<parse_xsetid>,
      .level = kDataTypes},
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "command/streams/stream_common.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -47,14 +48,6 @@ std::optional<GroupOptions> parse_group_options(Args args, bool creates, ReplyWr
   if (args.size() <= most) return options;
   write_group_syntax_error(args, reply);
   return std::nullopt;
-}
-
-bool check_xgroup_create(Args args, ReplyWriter& reply) {
-  return parse_group_options(args, true, reply).has_value();
-}
-
-bool check_xgroup_setid(Args args, ReplyWriter& reply) {
-  return parse_group_options(args, false, reply).has_value();
 }
 
 // The stream that a subcommand changes. nullopt: an error reply was written.
@@ -228,7 +221,7 @@ constexpr CommandSpec kStreamGroupRows[] = {
      .summary = "Creates a consumer group",
      .syntax = "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read:integer]",
      .handler = Write{xgroup_create},
-     .check = check_xgroup_create,
+     .check = parses<parse_group_options, true>,
      .level = kDataTypes},
     {.name = "xgroup|setid",
      .arity = -5,
@@ -241,7 +234,7 @@ constexpr CommandSpec kStreamGroupRows[] = {
      .summary = "Sets the id after which a group reads",
      .syntax = "key group <id | $> [ENTRIESREAD entriesread:integer]",
      .handler = Write{xgroup_setid},
-     .check = check_xgroup_setid,
+     .check = parses<parse_group_options, false>,
      .level = kDataTypes},
     {.name = "xgroup|destroy",
      .arity = 4,

@@ -7,6 +7,7 @@
 
 #include "command/handled_value.h"
 #include "command/streams/stream_common.h"
+#include "command/types/arguments.h"
 #include "state/database.h"
 
 namespace kvorum::command {
@@ -303,10 +304,6 @@ std::optional<AutoClaimOptions> parse_xautoclaim(Args args, ReplyWriter& reply) 
   return options;
 }
 
-bool check_xautoclaim(Args args, ReplyWriter& reply) {
-  return parse_xautoclaim(args, reply).has_value();
-}
-
 void xautoclaim(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr uint64_t kLooksPerClaim = 10;
   const std::optional<AutoClaimOptions> options = parse_xautoclaim(args, reply);
@@ -423,7 +420,7 @@ constexpr CommandSpec kStreamPendingRows[] = {
      .syntax = "key group consumer min-idle-time start:string [COUNT count] [JUSTID]",
      .tips = "nondeterministic_output",
      .handler = Write{.run = xautoclaim, .returns = returned_by_xautoclaim},
-     .check = check_xautoclaim,
+     .check = parses<parse_xautoclaim>,
      .level = kDataTypes},
 };
 

@@ -9,6 +9,7 @@
 #include "base/letter_case.h"
 #include "command/families.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 #include "command/types/bits.h"
 
 namespace kvorum::command {
@@ -26,10 +27,6 @@ std::optional<BitToSet> parse_setbit(Args args, ReplyWriter& reply) {
   if (offset && (bit == 0 || bit == 1)) return BitToSet{*offset, bit == 1};
   reply.error(offset ? "ERR bit is not an integer or out of range" : kBadBitOffset);
   return std::nullopt;
-}
-
-bool check_setbit(Args args, ReplyWriter& reply) {
-  return parse_setbit(args, reply).has_value();
 }
 
 void setbit(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -374,7 +371,7 @@ constexpr CommandSpec kBitmapRows[] = {
      .summary = "Sets or clears a bit of the string at a key and returns its old value",
      .syntax = "key offset value:integer",
      .handler = Write{setbit, handled_by_setbit},
-     .check = check_setbit,
+     .check = parses<parse_setbit>,
      .level = kDataTypes},
     {.name = "getbit",
      .arity = 3,

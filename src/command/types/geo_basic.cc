@@ -3,6 +3,7 @@
 #include <array>
 #include <charconv>
 
+#include "command/types/arguments.h"
 #include "command/types/geo_common.h"
 
 namespace kvorum::command {
@@ -93,10 +94,6 @@ std::optional<GeoAddCall> parse_geoadd(Args args, ReplyWriter& reply) {
   return call;
 }
 
-bool check_geoadd(Args args, ReplyWriter& reply) {
-  return parse_geoadd(args, reply).has_value();
-}
-
 void geoadd(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<GeoAddCall> call = parse_geoadd(args, reply);
   if (call) add_elements(keys, args[1], call->options, call->elements, reply);
@@ -146,7 +143,7 @@ constexpr CommandSpec kGeoBasicRows[] = {
      .syntax = "key [NX | XX] [CH] longitude:double latitude:double member [longitude:double "
                "latitude:double member ...]",
      .handler = Write{geoadd},
-     .check = check_geoadd,
+     .check = parses<parse_geoadd>,
      .level = kDataTypes},
     {.name = "geodist",
      .arity = -4,

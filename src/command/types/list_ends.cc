@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "command/types/arguments.h"
 #include "command/types/list_common.h"
 #include "state/database.h"
 
@@ -72,11 +73,6 @@ std::optional<uint64_t> parse_pop_count(Args args, Side side, ReplyWriter& reply
   }
   write_wrong_arity(side == Side::kLeft ? "lpop" : "rpop", reply);
   return std::nullopt;
-}
-
-template <Side side>
-bool check_pop(Args args, ReplyWriter& reply) {
-  return parse_pop_count(args, side, reply).has_value();
 }
 
 template <Side side>
@@ -261,9 +257,9 @@ constexpr CommandSpec kListEndsRows[] = {
     push_row("rpushx", "2.2.0", "Adds elements at the right end of a list that exists",
              push<Side::kRight, IfNoList::kDoNothing>),
     pop_row("lpop", "Removes elements from the left end of a list and gives them", pop<Side::kLeft>,
-            check_pop<Side::kLeft>),
+            parses<parse_pop_count, Side::kLeft>),
     pop_row("rpop", "Removes elements from the right end of a list and gives them",
-            pop<Side::kRight>, check_pop<Side::kRight>),
+            pop<Side::kRight>, parses<parse_pop_count, Side::kRight>),
     {.name = "lmove",
      .arity = 5,
      .flags = kFlagWrite | kFlagDenyOom,

@@ -5,6 +5,7 @@
 #include <limits>
 #include <vector>
 
+#include "command/types/arguments.h"
 #include "command/types/list_common.h"
 
 namespace kvorum::command {
@@ -226,10 +227,6 @@ void lrem(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(static_cast<int64_t>(removed));
 }
 
-bool check_ltrim(Args args, ReplyWriter& reply) {
-  return parse_list_range(args, reply).has_value();
-}
-
 // As in Redis, there is an event even if nothing is removed.
 void ltrim(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<ListRange> range = parse_list_range(args, reply);
@@ -344,7 +341,7 @@ constexpr CommandSpec kListPositionsRows[] = {
      .summary = "Removes all elements outside of a range of positions",
      .syntax = "key start stop:integer",
      .handler = Write{ltrim},
-     .check = check_ltrim,
+     .check = parses<parse_list_range>,
      .level = kDataTypes},
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/string_hash.h"
+#include "command/types/arguments.h"
 #include "command/types/set_common.h"
 #include "rdb/types.h"
 #include "resp/growing_array.h"
@@ -242,10 +243,6 @@ std::optional<InterCard> parse_sintercard(Args args, ReplyWriter& reply) {
   return call;
 }
 
-bool check_sintercard(Args args, ReplyWriter& reply) {
-  return parse_sintercard(args, reply).has_value();
-}
-
 void sintercard(Keyspace& keys, Args args, ReplyWriter& reply) {
   constexpr SetOperation kOperation = SetOperation::kIntersection;
   const std::optional<InterCard> call = parse_sintercard(args, reply);
@@ -281,7 +278,7 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .summary = "Counts the members that several sets have in common",
      .syntax = "numkeys:integer key [key ...] [LIMIT limit:integer]",
      .handler = Read{sintercard},
-     .check = check_sintercard,
+     .check = parses<parse_sintercard>,
      .level = kDataTypes},
     {.name = "sinterstore",
      .arity = -3,

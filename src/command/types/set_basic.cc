@@ -4,6 +4,7 @@
 #include "command/batch.h"
 #include "command/handled_value.h"
 #include "command/scan_options.h"
+#include "command/types/arguments.h"
 #include "command/types/random_count.h"
 #include "command/types/set_common.h"
 #include "resp/growing_array.h"
@@ -104,10 +105,6 @@ std::optional<uint64_t> parse_spop(Args args, ReplyWriter& reply) {
   return std::nullopt;
 }
 
-bool check_spop(Args args, ReplyWriter& reply) {
-  return parse_spop(args, reply).has_value();
-}
-
 // What a member adds to a reply besides its bytes.
 constexpr uint64_t kMemberReplyBytes = 16;
 
@@ -157,10 +154,6 @@ std::optional<int64_t> parse_srandmember(Args args, ReplyWriter& reply) {
   if (args.size() == 3) return parse_random_count(args[2], reply);
   reply.error(errors::kSyntax);
   return std::nullopt;
-}
-
-bool check_srandmember(Args args, ReplyWriter& reply) {
-  return parse_srandmember(args, reply).has_value();
 }
 
 void srandmember(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -299,7 +292,7 @@ constexpr CommandSpec kSetBasicRows[] = {
      .syntax = "key [count]",
      .tips = "nondeterministic_output",
      .handler = Write{.run = spop, .handles = handled_by_spop, .returns = returned_by_spop},
-     .check = check_spop,
+     .check = parses<parse_spop>,
      .level = kDataTypes},
     {.name = "srandmember",
      .arity = -2,
@@ -312,7 +305,7 @@ constexpr CommandSpec kSetBasicRows[] = {
      .syntax = "key [count]",
      .tips = "nondeterministic_output",
      .handler = Read{srandmember},
-     .check = check_srandmember,
+     .check = parses<parse_srandmember>,
      .level = kDataTypes},
     {.name = "sscan",
      .arity = -3,

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 #include "command/types/sorter.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/list.h"
@@ -52,14 +53,6 @@ void sort_ro(Keyspace& keys, Args args, ReplyWriter& reply) {
     }
     return !reply.incomplete();
   });
-}
-
-bool check_sort(Args args, ReplyWriter& reply) {
-  return parse_sort(args, true, reply).has_value();
-}
-
-bool check_sort_ro(Args args, ReplyWriter& reply) {
-  return parse_sort(args, false, reply).has_value();
 }
 
 // Counts what SORT stores for an element. False: it is too much for `change`.
@@ -161,7 +154,7 @@ constexpr CommandSpec kSortRows[] = {
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] "
                "[ASC | DESC] [ALPHA] [STORE destination]",
      .handler = Write{sort, handled_by_sort},
-     .check = check_sort,
+     .check = parses<parse_sort, true>,
      .find_keys = find_sort_keys,
      .reading_row = "sort_ro",
      .level = kDataTypes},
@@ -177,7 +170,7 @@ constexpr CommandSpec kSortRows[] = {
      .syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] "
                "[ASC | DESC] [ALPHA]",
      .handler = Read{sort_ro},
-     .check = check_sort_ro,
+     .check = parses<parse_sort, false>,
      .level = kDataTypes},
 };
 

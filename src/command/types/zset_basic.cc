@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "command/scan_options.h"
+#include "command/types/arguments.h"
 #include "command/types/random_count.h"
 #include "command/types/zset_common.h"
 #include "resp/real_text.h"
@@ -68,11 +69,6 @@ std::optional<ZAddCall> parse_zadd(Args args, bool increment, ReplyWriter& reply
     call.elements.push_back({*score, pairs[i + 1]});
   }
   return call;
-}
-
-template <bool kIncrement>
-bool check_zadd(Args args, ReplyWriter& reply) {
-  return parse_zadd(args, kIncrement, reply).has_value();
 }
 
 template <bool kIncrement>
@@ -209,7 +205,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .summary = "Adds members to a sorted set, or changes their scores",
      .syntax = "key [NX | XX] [GT | LT] [CH] [INCR] score:double member [score:double member ...]",
      .handler = Write{.run = zadd<false>, .pushes = pushed_by_zadd},
-     .check = check_zadd<false>,
+     .check = parses<parse_zadd, false>,
      .level = kDataTypes},
     {.name = "zincrby",
      .arity = 4,
@@ -221,7 +217,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .summary = "Adds to the score of a member, which is 0 before it exists",
      .syntax = "key increment member",
      .handler = Write{.run = zadd<true>, .pushes = [](Args) -> uint64_t { return 1; }},
-     .check = check_zadd<true>,
+     .check = parses<parse_zadd, true>,
      .level = kDataTypes},
     {.name = "zrem",
      .arity = -3,

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "command/types/arguments.h"
 #include "command/types/zset_common.h"
 #include "state/database.h"
 
@@ -56,10 +57,6 @@ std::optional<uint64_t> parse_zpop(Args args, ReplyWriter& reply) {
   }
   reply.error(errors::kSyntax);
   return std::nullopt;
-}
-
-bool check_zpop(Args args, ReplyWriter& reply) {
-  return parse_zpop(args, reply).has_value();
 }
 
 template <ZPopEnd kEnd>
@@ -153,7 +150,7 @@ constexpr CommandSpec kZsetPopRows[] = {
      .summary = "Removes the elements with the lowest scores and gives them",
      .syntax = "key [count]",
      .handler = Write{zpop<ZPopEnd::kMin>, handled_by_zpop},
-     .check = check_zpop,
+     .check = parses<parse_zpop>,
      .level = kDataTypes},
     {.name = "zpopmax",
      .arity = -2,
@@ -166,7 +163,7 @@ constexpr CommandSpec kZsetPopRows[] = {
      .summary = "Removes the elements with the highest scores and gives them",
      .syntax = "key [count]",
      .handler = Write{zpop<ZPopEnd::kMax>, handled_by_zpop},
-     .check = check_zpop,
+     .check = parses<parse_zpop>,
      .level = kDataTypes},
     {.name = "zmpop",
      .arity = -4,
