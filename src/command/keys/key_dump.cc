@@ -5,6 +5,7 @@
 #include "command/families.h"
 #include "command/keys/dump.h"
 #include "command/keys/dumped_types.h"
+#include "command/types/arguments.h"
 #include "state/cache/key_uses.h"
 
 namespace kvorum::command {
@@ -31,13 +32,8 @@ std::optional<RestoreOptions> parse_restore_options(Args args, ReplyWriter& repl
     } else if (is_word(args[i], "absttl")) {
       options.absolute = true;
     } else if (is_word(args[i], "idletime") && has_value && !options.frequency) {
-      const std::optional<int64_t> seconds = parse_integer(args[++i], reply);
-      if (!seconds) return std::nullopt;
-      if (*seconds < 0) {
-        reply.error("ERR Invalid IDLETIME value, must be >= 0");
-        return std::nullopt;
-      }
-      options.idle_s = static_cast<uint64_t>(*seconds);
+      options.idle_s = parse_count(args[++i], "ERR Invalid IDLETIME value, must be >= 0", reply);
+      if (!options.idle_s) return std::nullopt;
     } else if (is_word(args[i], "freq") && has_value && !options.idle_s) {
       const std::optional<int64_t> count = parse_integer(args[++i], reply);
       if (!count) return std::nullopt;

@@ -31,15 +31,6 @@ struct XAddOptions {
   size_t fields_at = 0;
 };
 
-std::optional<uint64_t> parse_count(std::string_view text, std::string_view negative,
-                                    ReplyWriter& reply) {
-  const std::optional<int64_t> count = parse_integer(text, reply);
-  if (!count) return std::nullopt;
-  if (*count >= 0) return static_cast<uint64_t>(*count);
-  reply.error(negative);
-  return std::nullopt;
-}
-
 // Parses `[~ | =] threshold` from `i` on, and moves `i` to the threshold.
 bool parse_threshold(Args args, size_t& i, XAddOptions& options, ReplyWriter& reply) {
   if (options.trims) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "command/families.h"
+#include "command/types/arguments.h"
 #include "resp/growing_array.h"
 #include "state/collection/stream.h"
 #include "state/collection/stream_group.h"
@@ -27,12 +28,6 @@ uint32_t open_consumer(Keyspace& keys, StreamEdit& stream, StreamGroup& group,
 inline constexpr uint64_t kDeliveriesMax = std::numeric_limits<int64_t>::max();
 // Since kRedis8, the count stops at kDeliveriesMax.
 uint64_t one_more_delivery(const Keyspace& keys, uint64_t deliveries);
-
-// For parsers: writes the error and returns false.
-inline bool fail_parsing(std::string_view error, ReplyWriter& reply) {
-  reply.error(error);
-  return false;
-}
 
 // A name in an error message. As in Redis, it ends at the first zero byte.
 inline std::string_view printed_name(std::string_view name) {

@@ -134,10 +134,9 @@ bool parse_xnack(Args args, NackOptions& options, ReplyWriter& reply) {
     } else if (has_value && is_word(args[i], "ids")) {
       if (!parse_id_list(args, ++i, kTexts, options.ids, reply)) return false;
     } else if (has_value && is_word(args[i], "retrycount")) {
-      const std::optional<int64_t> count = parse_integer(args[++i], reply);
-      if (!count) return false;
-      if (*count < 0) return fail_parsing("ERR Invalid RETRYCOUNT value, must be >= 0", reply);
-      options.deliveries = static_cast<uint64_t>(*count);
+      options.deliveries =
+          parse_count(args[++i], "ERR Invalid RETRYCOUNT value, must be >= 0", reply);
+      if (!options.deliveries) return false;
     } else {
       return fail_parsing(fmt::format("ERR Unrecognized XNACK option '{}'", printed_name(args[i])),
                           reply);

@@ -4,16 +4,14 @@
 #include "base/parse_number.h"
 #include "command/families.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
 namespace {
 
-std::optional<int64_t> parse_offset(std::string_view text, ReplyWriter& reply) {
-  std::optional<int64_t> offset = parse_integer(text, reply);
-  if (!offset || *offset >= 0) return offset;
-  reply.error("ERR offset is out of range");
-  return std::nullopt;
+std::optional<uint64_t> parse_setrange_offset(Args args, ReplyWriter& reply) {
+  return parse_count(args[2], "ERR offset is out of range", reply);
 }
 
 void append(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -47,14 +45,10 @@ void getrange(Keyspace& keys, Args args, ReplyWriter& reply) {
   write_string_range(*value, static_cast<uint64_t>(first), static_cast<uint64_t>(last + 1), reply);
 }
 
-bool check_setrange(Args args, ReplyWriter& reply) {
-  return parse_offset(args[2], reply).has_value();
-}
-
 void setrange(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<int64_t> parsed = parse_offset(args[2], reply);
+  const std::optional<uint64_t> parsed = parse_setrange_offset(args, reply);
   if (!parsed) return;
-  const auto offset = static_cast<uint64_t>(*parsed);
+  const uint64_t offset = *parsed;
   const std::string_view part = args[3];
   const std::optional<StringValue> old = open_string(keys, args[1], reply);
   if (!old) return;
@@ -128,7 +122,7 @@ constexpr CommandSpec kStringRangesRows[] = {
      .summary = "Overwrites a part of the string at a key, growing it as needed",
      .syntax = "key offset value",
      .handler = Write{setrange, handled_by_setrange},
-     .check = check_setrange},
+     .check = parses<parse_setrange_offset>},
 };
 
 }  // namespace

@@ -22,10 +22,6 @@ uint64_t poppable(Keyspace& keys, std::string_view key, ListEdit& list, Side sid
 // Pops so many elements, and writes each to the reply.
 void pop_into(ListEdit& list, Side side, uint64_t count, ReplyWriter& reply);
 
-// An integer of at least `least`. Otherwise writes `error` and returns nullopt.
-std::optional<uint64_t> parse_at_least(std::string_view text, int64_t least, std::string_view error,
-                                       ReplyWriter& reply);
-
 // Commands that others execute once they need not wait any longer.
 void lmove(Keyspace& keys, Args args, ReplyWriter& reply);
 void rpoplpush(Keyspace& keys, Args args, ReplyWriter& reply);

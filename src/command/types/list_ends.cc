@@ -22,14 +22,6 @@ std::optional<ListEdit> open_list(Keyspace& keys, std::string_view key, ReplyWri
   return std::optional<ListEdit>(std::in_place, keys, key, record);
 }
 
-std::optional<uint64_t> parse_at_least(std::string_view text, int64_t least, std::string_view error,
-                                       ReplyWriter& reply) {
-  const std::optional<int64_t> value = parse_integer(text);
-  if (value && *value >= least) return static_cast<uint64_t>(*value);
-  reply.error(error);
-  return std::nullopt;
-}
-
 uint64_t poppable(Keyspace& keys, std::string_view key, ListEdit& list, Side side, uint64_t count,
                   ReplyWriter& reply) {
   const SizeLimits limits = keys.size_limits();
@@ -67,10 +59,7 @@ void push(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 // The count of LPOP and RPOP. nullopt: an error reply was written.
 std::optional<uint64_t> parse_pop_count(Args args, Side side, ReplyWriter& reply) {
-  if (args.size() == 2) return 1;
-  if (args.size() == 3) {
-    return parse_at_least(args[2], 0, "ERR value is out of range, must be positive", reply);
-  }
+  if (args.size() <= 3) return parse_popped(args, reply);
   write_wrong_arity(side == Side::kLeft ? "lpop" : "rpop", reply);
   return std::nullopt;
 }
@@ -136,75 +125,31 @@ std::optional<HandledValue> handled_by_lmove(Args args) {
   return HandledValue{.key = args[1], .elements_max = 1};
 }
 
-namespace {
-
-// LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]
-struct PopFromFirst {
-  Args keys;
-  Side side = Side::kLeft;
-  uint64_t count = 1;
-};
-
-// nullopt: an error reply was written.
-std::optional<PopFromFirst> parse_lmpop(Args args, ReplyWriter& reply) {
-  PopFromFirst pop;
-  const auto keys = parse_at_least(args[1], 1, "ERR numkeys should be greater than 0", reply);
-  if (!keys) return std::nullopt;
-  if (*keys > args.size() - 3) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  pop.keys = args.subspan(2, *keys);
-  const Args options = args.subspan(2 + *keys);
-  const std::optional<Side> side = parse_side(options[0], reply);
-  if (!side) return std::nullopt;
-  pop.side = *side;
-  if (options.size() == 1) return pop;
-  if (options.size() == 2 || !is_word(options[1], "count")) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  const auto count = parse_at_least(options[2], 1, "ERR count should be greater than 0", reply);
-  if (!count) return std::nullopt;
-  if (options.size() > 3) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  pop.count = *count;
-  return pop;
-}
-
-}  // namespace
-
 bool check_lmpop(Args args, ReplyWriter& reply) {
-  return parse_lmpop(args, reply).has_value();
+  return parse_mpop(args, "left", "right", reply).has_value();
 }
 
 void lmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<PopFromFirst> pop = parse_lmpop(args, reply);
+  const std::optional<PopFromFirst> pop = parse_mpop(args, "left", "right", reply);
   if (!pop) return;
+  const Side side = pop->from_back ? Side::kRight : Side::kLeft;
   for (std::string_view key : pop->keys) {
     std::optional<ListEdit> list = open_list(keys, key, reply);
     if (!list) return;
     if (list->count() == 0) continue;
-    const uint64_t elements = poppable(keys, key, *list, pop->side, pop->count, reply);
+    const uint64_t elements = poppable(keys, key, *list, side, pop->count, reply);
     if (elements == 0) return;
     reply.array(2);
     reply.bulk(shown_key(key));
     reply.array(elements);
-    pop_into(*list, pop->side, elements, reply);
+    pop_into(*list, side, elements, reply);
     return list->finish();
   }
   reply.null_array();
 }
 
 std::optional<HandledValue> handled_by_lmpop(Args args) {
-  std::string ignored;
-  ReplyWriter reply(ignored, resp::Protocol::kResp2);
-  const std::optional<PopFromFirst> pop = parse_lmpop(args, reply);
-  if (!pop) return std::nullopt;
-  return HandledValue{
-      .key = pop->keys[0], .elements_max = pop->count, .more_keys = pop->keys.subspan(1)};
+  return handled_by_mpop(args, "left", "right");
 }
 
 namespace {

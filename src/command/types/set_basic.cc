@@ -92,24 +92,11 @@ void smembers(Keyspace& keys, Args args, ReplyWriter& reply) {
   });
 }
 
-// nullopt: an error reply was written.
-std::optional<uint64_t> parse_spop(Args args, ReplyWriter& reply) {
-  if (args.size() > 3) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  if (args.size() == 2) return 1;
-  const std::optional<int64_t> count = parse_integer(args[2]);
-  if (count && *count >= 0) return static_cast<uint64_t>(*count);
-  reply.error("ERR value is out of range, must be positive");
-  return std::nullopt;
-}
-
 // What a member adds to a reply besides its bytes.
 constexpr uint64_t kMemberReplyBytes = 16;
 
 void spop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<uint64_t> count = parse_spop(args, reply);
+  const std::optional<uint64_t> count = parse_popped(args, reply);
   if (!count) return;
   std::optional<SetEdit> set = open_set(keys, args[1], reply);
   if (!set) return;
@@ -125,12 +112,6 @@ void spop(Keyspace& keys, Args args, ReplyWriter& reply) {
   }
   set->pop(chosen, [&reply](std::string_view member) { reply.bulk(member); });
   set->finish();
-}
-
-std::optional<HandledValue> handled_by_spop(Args args) {
-  if (args.size() != 3) return std::nullopt;
-  const int64_t count = std::max<int64_t>(0, parse_integer(args[2]).value_or(0));
-  return HandledValue{.key = args[1], .elements_max = static_cast<uint64_t>(count)};
 }
 
 // Judged by one member.
@@ -291,8 +272,8 @@ constexpr CommandSpec kSetBasicRows[] = {
      .summary = "Removes random members from a set and returns them",
      .syntax = "key [count]",
      .tips = "nondeterministic_output",
-     .handler = Write{.run = spop, .handles = handled_by_spop, .returns = returned_by_spop},
-     .check = parses<parse_spop>,
+     .handler = Write{.run = spop, .handles = handled_by_counted_pop, .returns = returned_by_spop},
+     .check = parses<parse_popped>,
      .level = kDataTypes},
     {.name = "srandmember",
      .arity = -2,

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "command/types/arguments.h"
 #include "command/types/zset_common.h"
 #include "state/collection/merge.h"
 #include "state/collection/sort_key.h"
@@ -89,15 +90,6 @@ std::optional<Aggregate> parse_aggregate(std::string_view text, ReplyWriter& rep
   return std::nullopt;
 }
 
-// 0 stands for no limit.
-std::optional<uint64_t> parse_combine_limit(std::string_view text, ReplyWriter& reply) {
-  const std::optional<int64_t> limit = parse_integer(text);
-  if (limit && *limit > 0) return static_cast<uint64_t>(*limit);
-  if (limit && *limit == 0) return std::numeric_limits<uint64_t>::max();
-  reply.error("ERR LIMIT can't be negative");
-  return std::nullopt;
-}
-
 // `options` are the arguments after the keys. Also sets the weights of the sources.
 std::optional<CombineOptions> parse_combine_options(Args options, const CombineDialect& dialect,
                                                     FeatureLevel level, ScoredSources& sources,
@@ -118,9 +110,9 @@ std::optional<CombineOptions> parse_combine_options(Args options, const CombineD
     } else if (dialect.count_at == 1 && !dialect.only_count && is_word(options[0], "withscores")) {
       parsed.with_scores = true;
     } else if (dialect.only_count && options.size() > 1 && is_word(options[0], "limit")) {
-      const std::optional<uint64_t> limit = parse_combine_limit(options[1], reply);
+      const auto limit = parse_at_least(options[1], 0, "ERR LIMIT can't be negative", reply);
       if (!limit) return std::nullopt;
-      parsed.limit = *limit;
+      parsed.limit = *limit > 0 ? *limit : std::numeric_limits<uint64_t>::max();
       used = 2;
     } else {
       reply.error(errors::kSyntax);

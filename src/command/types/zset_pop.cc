@@ -41,27 +41,9 @@ void pop_elements(Keyspace& keys, SortedSetEdit& set, const ZPop& pop,
 
 namespace {
 
-// A count of at least `min`. nullopt: the error was written.
-std::optional<uint64_t> parse_zpop_count(std::string_view text, int64_t min, std::string_view error,
-                                         ReplyWriter& reply) {
-  const std::optional<int64_t> count = parse_integer(text);
-  if (count && *count >= min) return static_cast<uint64_t>(*count);
-  reply.error(error);
-  return std::nullopt;
-}
-
-std::optional<uint64_t> parse_zpop(Args args, ReplyWriter& reply) {
-  if (args.size() == 2) return 1;
-  if (args.size() == 3) {
-    return parse_zpop_count(args[2], 0, "ERR value is out of range, must be positive", reply);
-  }
-  reply.error(errors::kSyntax);
-  return std::nullopt;
-}
-
 template <ZPopEnd kEnd>
 void zpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<uint64_t> count = parse_zpop(args, reply);
+  const std::optional<uint64_t> count = parse_popped(args, reply);
   if (!count) return;
   std::optional<SortedSetEdit> set = open_sorted_set(keys, args[1], reply);
   if (!set) return;
@@ -70,49 +52,16 @@ void zpop(Keyspace& keys, Args args, ReplyWriter& reply) {
   pop_elements(keys, *set, {args[1], kEnd, *count, pairs}, begin_reply, reply);
 }
 
-std::optional<HandledValue> handled_by_zpop(Args args) {
-  if (args.size() != 3) return std::nullopt;
-  const int64_t count = parse_integer(args[2]).value_or(0);
-  return HandledValue{.key = args[1],
-                      .elements_max = static_cast<uint64_t>(std::max<int64_t>(0, count))};
-}
-
-struct ZMPopCall {
-  Args keys;
-  ZPopEnd end = ZPopEnd::kMin;
-  uint64_t count = 1;
-};
-
-std::optional<ZMPopCall> parse_zmpop(Args args, ReplyWriter& reply) {
-  const std::optional<uint64_t> key_count =
-      parse_zpop_count(args[1], 1, "ERR numkeys should be greater than 0", reply);
-  if (!key_count) return std::nullopt;
-  const Args rest = args.subspan(2);
-  const Args options = rest.subspan(std::min<uint64_t>(*key_count, rest.size()));
-  const bool min = !options.empty() && is_word(options[0], "min");
-  const bool max = !options.empty() && is_word(options[0], "max");
-  const bool with_count = options.size() > 2 && is_word(options[1], "count");
-  std::optional<uint64_t> count = 1;
-  if (with_count && (min || max)) {
-    count = parse_zpop_count(options[2], 1, "ERR count should be greater than 0", reply);
-    if (!count) return std::nullopt;
-  }
-  if ((!min && !max) || options.size() != (with_count ? 3 : 1)) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  return ZMPopCall{rest.first(*key_count), max ? ZPopEnd::kMax : ZPopEnd::kMin, *count};
-}
-
 }  // namespace
 
 bool check_zmpop(Args args, ReplyWriter& reply) {
-  return parse_zmpop(args, reply).has_value();
+  return parse_mpop(args, "min", "max", reply).has_value();
 }
 
 void zmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<ZMPopCall> call = parse_zmpop(args, reply);
+  const std::optional<PopFromFirst> call = parse_mpop(args, "min", "max", reply);
   if (!call) return;
+  const ZPopEnd end = call->from_back ? ZPopEnd::kMax : ZPopEnd::kMin;
   for (std::string_view key : call->keys) {
     std::optional<SortedSetEdit> set = open_sorted_set(keys, key, reply);
     if (!set) return;
@@ -122,18 +71,13 @@ void zmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
       reply.bulk(shown_key(key));
       reply.array(elements);
     };
-    return pop_elements(keys, *set, {key, call->end, call->count, true}, begin_reply, reply);
+    return pop_elements(keys, *set, {key, end, call->count, true}, begin_reply, reply);
   }
   reply.null_array();
 }
 
 std::optional<HandledValue> handled_by_zmpop(Args args) {
-  std::string ignored;
-  ReplyWriter reply(ignored, resp::Protocol::kResp2);
-  const std::optional<ZMPopCall> call = parse_zmpop(args, reply);
-  if (!call) return std::nullopt;
-  return HandledValue{
-      .key = call->keys[0], .elements_max = call->count, .more_keys = call->keys.subspan(1)};
+  return handled_by_mpop(args, "min", "max");
 }
 
 namespace {
@@ -149,8 +93,8 @@ constexpr CommandSpec kZsetPopRows[] = {
      .complexity = "O(log(N)) for each element returned, where N is the number of all elements",
      .summary = "Removes the elements with the lowest scores and gives them",
      .syntax = "key [count]",
-     .handler = Write{zpop<ZPopEnd::kMin>, handled_by_zpop},
-     .check = parses<parse_zpop>,
+     .handler = Write{zpop<ZPopEnd::kMin>, handled_by_counted_pop},
+     .check = parses<parse_popped>,
      .level = kDataTypes},
     {.name = "zpopmax",
      .arity = -2,
@@ -162,8 +106,8 @@ constexpr CommandSpec kZsetPopRows[] = {
      .complexity = "O(log(N)) for each element returned, where N is the number of all elements",
      .summary = "Removes the elements with the highest scores and gives them",
      .syntax = "key [count]",
-     .handler = Write{zpop<ZPopEnd::kMax>, handled_by_zpop},
-     .check = parses<parse_zpop>,
+     .handler = Write{zpop<ZPopEnd::kMax>, handled_by_counted_pop},
+     .check = parses<parse_popped>,
      .level = kDataTypes},
     {.name = "zmpop",
      .arity = -4,
