@@ -46,33 +46,21 @@ struct FullInfo {
   }
 };
 
-void write_pending_of_group(const FullInfo& info, StreamGroup& group, ReplyWriter& reply) {
+// Those of the whole group also name their consumer.
+void write_pending(const FullInfo& info, StreamGroup& group, std::optional<uint32_t> consumer,
+                   ReplyWriter& reply) {
   GrowingArray entries(reply);
-  group.for_each_pending({}, [&](StreamId id, const PendingEntry& entry) {
+  const auto visit = [&](StreamId id, const PendingEntry& entry) {
     if (!info.goes_on(entries.count(), reply)) return false;
     ReplyWriter& element = entries.add();
-    element.array(4);
+    element.array(consumer ? 3 : 4);
     element.bulk(id.to_string());
-    element.bulk(group.consumer(entry.consumer).name);
+    if (!consumer) element.bulk(group.consumer(entry.consumer).name);
     element.integer(static_cast<int64_t>(entry.delivered));
     element.integer(static_cast<int64_t>(entry.deliveries));
     return true;
-  });
-  entries.finish();
-}
-
-void write_pending_of_consumer(const FullInfo& info, StreamGroup& group, uint32_t number,
-                               ReplyWriter& reply) {
-  GrowingArray entries(reply);
-  group.for_each_pending_of(number, {}, [&](StreamId id, const PendingEntry& entry) {
-    if (!info.goes_on(entries.count(), reply)) return false;
-    ReplyWriter& element = entries.add();
-    element.array(3);
-    element.bulk(id.to_string());
-    element.integer(static_cast<int64_t>(entry.delivered));
-    element.integer(static_cast<int64_t>(entry.deliveries));
-    return true;
-  });
+  };
+  consumer ? group.for_each_pending_of(*consumer, {}, visit) : group.for_each_pending({}, visit);
   entries.finish();
 }
 
@@ -93,7 +81,7 @@ void write_full_group(const FullInfo& info, const Stream::Head& stream, std::str
   write_fact("pel-count", group.pending(), reply);
   if (released > 0) write_fact("nacked-count", released, reply);
   reply.bulk("pending");
-  write_pending_of_group(info, group, reply);
+  write_pending(info, group, std::nullopt, reply);
   reply.bulk("consumers");
   reply.array(group.consumers());
   group.for_each_consumer([&](uint32_t number, const StreamConsumer& consumer) {
@@ -104,7 +92,7 @@ void write_full_group(const FullInfo& info, const Stream::Head& stream, std::str
     write_fact("active-time", std::optional(active_time(consumer)), reply);
     write_fact("pel-count", consumer.pending, reply);
     reply.bulk("pending");
-    write_pending_of_consumer(info, group, number, reply);
+    write_pending(info, group, number, reply);
   });
 }
 

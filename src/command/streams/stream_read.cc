@@ -126,10 +126,14 @@ void xread(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (positions) write_streams_after(keys, *request, *positions, reply);
 }
 
-std::optional<uint64_t> block_ms(Args args) {
+std::optional<StreamReadRequest> quiet_request(Args args, bool by_group) {
   std::string unused;
   ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const auto request = parse_stream_read(args, is_word(shown_key(args[0]), "xreadgroup"), reply);
+  return parse_stream_read(args, by_group, reply);
+}
+
+std::optional<uint64_t> block_ms(Args args) {
+  const auto request = quiet_request(args, is_word(shown_key(args[0]), "xreadgroup"));
   return request ? request->block_ms : std::nullopt;
 }
 
@@ -330,9 +334,7 @@ uint64_t returned_by_claim_option(UnixMillis now, const StreamReadRequest& reque
 // For a consumer's history, it assumes that all entries after the id are pending. Many entries are
 // judged by the first ones.
 uint64_t returned_by_group_read(Keyspace& keys, Args args) {
-  std::string unused;
-  ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const std::optional<StreamReadRequest> request = quiet_request(args, true);
   if (!request) return 0;
   DeliveryBudget budget(kLegacySizeLimits);
   uint64_t bytes = 0;
@@ -366,9 +368,7 @@ bool group_read_waits(Args args) {
 }
 
 std::string_view group_read_timeout(Args args) {
-  std::string unused;
-  ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const std::optional<StreamReadRequest> request = quiet_request(args, true);
   return request ? request->block : std::string_view();
 }
 
@@ -376,9 +376,7 @@ std::string_view group_read_timeout(Args args) {
 // So they are served one after the other. All of them are told if there is no such group any more.
 uint64_t group_reads_served(Keyspace& keys, Args args, std::string_view key) {
   constexpr uint64_t kAll = std::numeric_limits<uint64_t>::max();
-  std::string unused;
-  ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const std::optional<StreamReadRequest> request = quiet_request(args, true);
   const std::optional<Record> record = keys.find_stored(key, Keyspace::Miss::kQuiet);
   if (!request || !record || record->header.type != ValueType::kStream) return kAll;
   Stream stream(keys, record->value);
@@ -395,23 +393,17 @@ uint64_t group_reads_served(Keyspace& keys, Args args, std::string_view key) {
 }
 
 std::string_view claim_of_read(Args args) {
-  std::string unused;
-  ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const std::optional<StreamReadRequest> request = quiet_request(args, true);
   return request ? request->claim : std::string_view();
 }
 
 std::string_view group_of_read(Args args) {
-  std::string unused;
-  ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const std::optional<StreamReadRequest> request = quiet_request(args, true);
   return request ? *request->group : std::string_view();
 }
 
 std::vector<std::string> group_read_of(Args args, std::string_view key) {
-  std::string unused;
-  ReplyWriter reply(unused, resp::Protocol::kResp2);
-  const std::optional<StreamReadRequest> request = parse_stream_read(args, true, reply);
+  const std::optional<StreamReadRequest> request = quiet_request(args, true);
   std::vector<std::string> words(args.begin(), args.end());
   if (!request) return words;
   words.resize(args.size() - 2 * request->keys.size());

@@ -9,16 +9,11 @@ namespace {
 
 bool parse_block(std::string_view text, StreamReadRequest& request, ReplyWriter& reply) {
   const std::optional<int64_t> timeout = parse_integer(text);
-  if (!timeout) {
-    reply.error("ERR timeout is not an integer or out of range");
-  } else if (*timeout < 0) {
-    reply.error("ERR timeout is negative");
-  } else {
-    request.block_ms = static_cast<uint64_t>(*timeout);
-    request.block = text;
-    return true;
-  }
-  return false;
+  if (!timeout) return fail_parsing("ERR timeout is not an integer or out of range", reply);
+  if (*timeout < 0) return fail_parsing("ERR timeout is negative", reply);
+  request.block_ms = static_cast<uint64_t>(*timeout);
+  request.block = text;
+  return true;
 }
 
 bool parse_claim_time(std::string_view text, StreamReadRequest& request, ReplyWriter& reply) {

@@ -7,12 +7,13 @@
 #include <vector>
 
 #include "base/string_hash.h"
+#include "command/families.h"
 #include "command/types/arguments.h"
-#include "command/types/set_common.h"
 #include "rdb/types.h"
 #include "resp/growing_array.h"
 #include "state/collection/bulk_change.h"
 #include "state/collection/merge.h"
+#include "state/collection/set.h"
 #include "state/memory/unpaid_reads.h"
 
 namespace kvorum::command {

@@ -2,18 +2,22 @@
 #include <limits>
 
 #include "command/batch.h"
+#include "command/families.h"
 #include "command/handled_value.h"
 #include "command/scan_options.h"
 #include "command/types/arguments.h"
 #include "command/types/random_count.h"
-#include "command/types/set_common.h"
 #include "resp/growing_array.h"
 #include "state/collection/bulk_change.h"
+#include "state/collection/set.h"
 
 namespace kvorum::command {
 
 using storage::Record;
 
+namespace {
+
+// The set at a key, which is empty if there is no such key. nullopt: an error reply was written.
 std::optional<Elements> find_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
   const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
@@ -26,8 +30,6 @@ std::optional<SetEdit> open_set(Keyspace& keys, std::string_view key, ReplyWrite
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
   return std::optional<SetEdit>(std::in_place, keys, key, record);
 }
-
-namespace {
 
 void sadd(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SetEdit> set = open_set(keys, args[1], reply);
