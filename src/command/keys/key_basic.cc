@@ -1,6 +1,7 @@
 #include <string>
 
 #include "command/families.h"
+#include "command/types/arguments.h"
 #include "state/collection/copy.h"
 #include "state/database.h"
 
@@ -68,14 +69,10 @@ std::optional<CopyOptions> parse_copy(Keyspace& keys, Args args, ReplyWriter& re
       if (!database) return std::nullopt;
       options.target = qualify(*database, shown_key(args[2]));
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
-  if (args[1] == options.target) {
-    reply.error(errors::kSameObject);
-    return std::nullopt;
-  }
+  if (args[1] == options.target) return refuse_call(errors::kSameObject, reply);
   return options;
 }
 
@@ -174,8 +171,7 @@ bool check_swapdb(Args args, ReplyWriter& reply) {
   for (size_t i = 0; i < 2; ++i) {
     const std::optional<int64_t> number = parse_integer(args[i + 1]);
     if (number && *number == static_cast<int32_t>(*number)) continue;
-    reply.error(kInvalid[i]);
-    return false;
+    return fail_parsing(kInvalid[i], reply);
   }
   return true;
 }

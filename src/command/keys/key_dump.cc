@@ -38,13 +38,11 @@ std::optional<RestoreOptions> parse_restore_options(Args args, ReplyWriter& repl
       const std::optional<int64_t> count = parse_integer(args[++i], reply);
       if (!count) return std::nullopt;
       if (*count < 0 || *count > 255) {
-        reply.error("ERR Invalid FREQ value, must be >= 0 and <= 255");
-        return std::nullopt;
+        return refuse_call("ERR Invalid FREQ value, must be >= 0 and <= 255", reply);
       }
       options.frequency = static_cast<uint8_t>(*count);
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   return options;

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "command/families.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -41,8 +42,7 @@ std::optional<ExpireOptions> parse_expire_options(Args args, ReplyWriter& reply)
       // Printed as a C string, without trailing line breaks, which would end the reply.
       const std::string_view shown = arg.substr(0, arg.find('\0'));
       const size_t size = shown.find_last_not_of("\r\n") + 1;
-      reply.error(fmt::format("ERR Unsupported option {}", shown.substr(0, size)));
-      return std::nullopt;
+      return refuse_call(fmt::format("ERR Unsupported option {}", shown.substr(0, size)), reply);
     }
   }
   if (options.if_none && (options.if_some || options.if_greater || options.if_less)) {
@@ -50,8 +50,7 @@ std::optional<ExpireOptions> parse_expire_options(Args args, ReplyWriter& reply)
     return std::nullopt;
   }
   if (options.if_greater && options.if_less) {
-    reply.error("ERR GT and LT options at the same time are not compatible");
-    return std::nullopt;
+    return refuse_call("ERR GT and LT options at the same time are not compatible", reply);
   }
   return options;
 }

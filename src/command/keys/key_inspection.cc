@@ -4,6 +4,7 @@
 
 #include "command/families.h"
 #include "command/keys/encoding.h"
+#include "command/types/arguments.h"
 #include "state/cache/cache_rules.h"
 #include "state/cache/key_uses.h"
 #include "state/collection/size.h"
@@ -99,10 +100,7 @@ std::optional<uint64_t> parse_samples(Args options, ReplyWriter& reply) {
     const std::optional<int64_t> count =
         known ? parse_integer(options[i + 1], reply) : std::optional<int64_t>(-1);
     if (!count) return std::nullopt;
-    if (*count < 0) {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
-    }
+    if (*count < 0) return refuse_call(errors::kSyntax, reply);
     samples = *count == 0 ? kMost : std::min(static_cast<uint64_t>(*count), kMost);
   }
   return samples;

@@ -10,6 +10,7 @@
 #include "command/acl/permissions.h"
 #include "command/families.h"
 #include "command/keys/selected_keys.h"
+#include "command/types/arguments.h"
 #include "state/collection/bulk_change.h"
 #include "state/database.h"
 #include "state/memory/portions.h"
@@ -108,8 +109,7 @@ std::optional<SelectionState> parse_selection_state(Args args) {
 bool check_checkall(Args args, ReplyWriter& reply) {
   if (!parse_selection(args[1], reply)) return false;
   if (parse_selection_state(args)) return true;
-  reply.error("ERR expected a number of keys, and an id such as 42-0");
-  return false;
+  return fail_parsing("ERR expected a number of keys, and an id such as 42-0", reply);
 }
 
 bool is_as_expected(Keyspace& keys, Args args) {

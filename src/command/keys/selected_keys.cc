@@ -3,13 +3,14 @@
 #include <string>
 #include <utility>
 
+#include "command/types/arguments.h"
+
 namespace kvorum::command {
 
 std::optional<KeySelection> parse_selection(std::string_view text, resp::ReplyWriter& reply) {
   Result<KeySelection> selection = KeySelection::parse(text);
   if (selection) return std::move(*selection);
-  reply.error("ERR " + selection.error().message);
-  return std::nullopt;
+  return refuse_call("ERR " + selection.error().message, reply);
 }
 
 void for_each_within(Keyspace& keys, const KeyBounds& bounds, std::optional<std::string_view> after,

@@ -101,8 +101,7 @@ std::optional<XAddOptions> parse_options(Args args, bool adds, FeatureLevel leve
       if (!parse_new_id(args[i], options, reply)) return std::nullopt;
       break;
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   if (!finish_trim(options, adds, reply)) return std::nullopt;
@@ -118,8 +117,7 @@ std::optional<XAddOptions> parse_xadd(Args args, FeatureLevel level, ReplyWriter
     return std::nullopt;
   }
   if (options->id == StreamId{}) {
-    reply.error("ERR The ID specified in XADD must be greater than 0-0");
-    return std::nullopt;
+    return refuse_call("ERR The ID specified in XADD must be greater than 0-0", reply);
   }
   return options;
 }
@@ -220,8 +218,7 @@ std::optional<SetIdOptions> parse_xsetid(Args args, ReplyWriter& reply) {
         return std::nullopt;
       }
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   if (options.max_deleted == StreamId{}) options.max_deleted.reset();
@@ -277,8 +274,7 @@ std::optional<StreamRange> parse_range(Args args, ReplyWriter& reply) {
   StreamRange range{*from, *to};
   for (size_t i = 4; i < args.size(); i += 2) {
     if (!is_word(args[i], "count") || i + 1 == args.size()) {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
     const std::optional<int64_t> count = parse_integer(args[i + 1], reply);
     if (!count) return std::nullopt;

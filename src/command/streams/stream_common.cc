@@ -25,8 +25,7 @@ std::optional<Edge> parse_edge(std::string_view text, uint64_t missing_seq, Repl
   const bool excluded = text.size() > 1 && text.front() == '(';
   const std::optional<StreamId> id = parse_stream_id(text.substr(excluded ? 1 : 0), missing_seq);
   if (id) return Edge{*id, excluded};
-  reply.error(kInvalidId);
-  return std::nullopt;
+  return refuse_call(kInvalidId, reply);
 }
 
 }  // namespace

@@ -34,10 +34,7 @@ std::optional<GroupOptions> parse_group_options(Args args, bool creates, ReplyWr
     } else if (is_word(args[i], "entriesread") && i + 1 < args.size()) {
       const std::optional<int64_t> read = parse_integer(args[++i], reply);
       if (!read) return std::nullopt;
-      if (*read < -1) {
-        reply.error("ERR value for ENTRIESREAD must be positive or -1");
-        return std::nullopt;
-      }
+      if (*read < -1) return refuse_call("ERR value for ENTRIESREAD must be positive or -1", reply);
       options.read = *read < 0 ? std::nullopt : read;
     } else {
       write_group_syntax_error(args, reply);

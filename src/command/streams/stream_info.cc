@@ -151,10 +151,7 @@ std::optional<InfoOptions> parse_info(Args args, ReplyWriter& reply) {
 // The stream that a subcommand describes. nullopt: an error reply was written.
 std::optional<Stream> stream_to_describe(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<Record> record = keys.find_stored(args[2]);
-  if (!record) {
-    reply.error(errors::kNoSuchKey);
-    return std::nullopt;
-  }
+  if (!record) return refuse_call(errors::kNoSuchKey, reply);
   if (!check_type(record, ValueType::kStream, reply)) return std::nullopt;
   return std::optional<Stream>(std::in_place, keys, record->value);
 }

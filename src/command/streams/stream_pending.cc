@@ -47,10 +47,7 @@ std::optional<PendingQuery> parse_xpending(Args args, ReplyWriter& reply) {
     query.idle_min = *idle;
     at += 2;
   }
-  if (args.size() < at + 3 || args.size() > 9) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (args.size() < at + 3 || args.size() > 9) return refuse_call(errors::kSyntax, reply);
   const std::optional<uint64_t> most = parse_not_negative(args[at + 2], reply);
   if (!most) return std::nullopt;
   const std::optional<StreamId> from = parse_start(args[at], reply);
@@ -278,10 +275,7 @@ std::optional<AutoClaimOptions> parse_xautoclaim(Args args, ReplyWriter& reply) 
   constexpr int64_t kCountMax = std::numeric_limits<int64_t>::max() / 16;
   AutoClaimOptions options;
   const std::optional<int64_t> idle = parse_integer(args[4]);
-  if (!idle) {
-    reply.error("ERR Invalid min-idle-time argument for XAUTOCLAIM");
-    return std::nullopt;
-  }
+  if (!idle) return refuse_call("ERR Invalid min-idle-time argument for XAUTOCLAIM", reply);
   options.idle_min = static_cast<uint64_t>(std::max<int64_t>(*idle, 0));
   const std::optional<StreamId> from = parse_start(args[5], reply);
   if (!from) return std::nullopt;
@@ -292,13 +286,11 @@ std::optional<AutoClaimOptions> parse_xautoclaim(Args args, ReplyWriter& reply) 
     } else if (is_word(args[i], "count") && i + 1 < args.size()) {
       const std::optional<int64_t> count = parse_integer(args[++i]);
       if (!count || *count < 1 || *count > kCountMax) {
-        reply.error("ERR COUNT must be > 0");
-        return std::nullopt;
+        return refuse_call("ERR COUNT must be > 0", reply);
       }
       options.most = static_cast<uint64_t>(*count);
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   return options;

@@ -72,8 +72,7 @@ bool parse_read_option(Args args, size_t& i, bool by_group, FeatureLevel level,
     request.acknowledged = true;
     return true;
   }
-  reply.error(errors::kSyntax);
-  return false;
+  return fail_parsing(errors::kSyntax, reply);
 }
 
 }  // namespace
@@ -88,13 +87,9 @@ std::optional<StreamReadRequest> parse_stream_read(Args args, bool by_group, Rep
       return std::nullopt;
     }
   }
-  if (request.keys.empty()) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (request.keys.empty()) return refuse_call(errors::kSyntax, reply);
   if (by_group && !request.group) {
-    reply.error("ERR Missing GROUP option for XREADGROUP");
-    return std::nullopt;
+    return refuse_call("ERR Missing GROUP option for XREADGROUP", reply);
   }
   return request;
 }

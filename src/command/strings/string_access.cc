@@ -5,6 +5,7 @@
 
 #include "command/families.h"
 #include "command/strings/digest.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 namespace {
@@ -88,8 +89,7 @@ std::optional<bool> meets_condition(Keyspace& keys, const StringValue& value,
   if (!value.exists()) return !wants_equal;
   if (!compares_digest(condition)) return string_equals(keys, value, argument) == wants_equal;
   if (argument.size() != kDigestDigits) {
-    reply.error("ERR must be exactly 16 hexadecimal characters");
-    return std::nullopt;
+    return refuse_call("ERR must be exactly 16 hexadecimal characters", reply);
   }
   keys.script().reads.row_bytes += value.size();
   return is_word(argument, string_digest(value)) == wants_equal;

@@ -3,6 +3,7 @@
 #include "command/handled_value.h"
 #include "command/strings/set_options.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -96,10 +97,7 @@ void get(Keyspace& keys, Args args, ReplyWriter& reply) {
 bool check_set(Args args, ReplyWriter& reply) {
   if (args.size() == 3) return true;
   const std::optional<SetOptions> options = parse_set_options(args, 3, SetDialect::kSet);
-  if (!options) {
-    reply.error(errors::kSyntax);
-    return false;
-  }
+  if (!options) return fail_parsing(errors::kSyntax, reply);
   return deadline_in(*options, 0, "set", reply).has_value();
 }
 
@@ -180,8 +178,7 @@ void getdel(Keyspace& keys, Args args, ReplyWriter& reply) {
 // Only checks the syntax: if the key does not exist, Redis ignores an invalid time.
 bool check_getex(Args args, ReplyWriter& reply) {
   if (parse_set_options(args, 2, SetDialect::kGetEx)) return true;
-  reply.error(errors::kSyntax);
-  return false;
+  return fail_parsing(errors::kSyntax, reply);
 }
 
 void getex(Keyspace& keys, Args args, ReplyWriter& reply) {

@@ -5,6 +5,7 @@
 #include "command/strings/digest.h"
 #include "command/strings/set_options.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -61,18 +62,13 @@ struct MsetexCall {
 std::optional<MsetexCall> parse_msetex(Args args, UnixMillis now, ReplyWriter& reply) {
   const int64_t count = parse_integer(args[1]).value_or(0);
   if (count < 1 || count > std::numeric_limits<int32_t>::max()) {
-    reply.error("ERR invalid numkeys value");
-    return std::nullopt;
+    return refuse_call("ERR invalid numkeys value", reply);
   }
   const size_t options_at = 2 + 2 * static_cast<size_t>(count);
-  if (options_at > args.size()) {
-    reply.error("ERR wrong number of key-value pairs");
-    return std::nullopt;
-  }
+  if (options_at > args.size()) return refuse_call("ERR wrong number of key-value pairs", reply);
   const std::optional<SetOptions> options = parse_set_options(args, options_at, SetDialect::kSet);
   if (!options || options->get || compares_value(options->condition)) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
+    return refuse_call(errors::kSyntax, reply);
   }
   const std::optional<UnixMillis> deadline = deadline_in(*options, now, "msetex", reply);
   if (!deadline) return std::nullopt;

@@ -8,6 +8,7 @@
 #include "command/real.h"
 #include "command/strings/set_options.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -188,10 +189,7 @@ class BoundedIncrement {
 
 bool check_increx(Args args, ReplyWriter& reply) {
   const std::optional<IncrexOptions> options = parse_increx_options(args);
-  if (!options) {
-    reply.error(errors::kSyntax);
-    return false;
-  }
+  if (!options) return fail_parsing(errors::kSyntax, reply);
   return options->real ? BoundedIncrement<RealArithmetic>(*options, reply).parse(0)
                        : BoundedIncrement<IntegerArithmetic>(*options, reply).parse(0);
 }

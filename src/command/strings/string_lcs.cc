@@ -8,6 +8,7 @@
 #include "command/executable.h"
 #include "command/families.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -40,13 +41,11 @@ std::optional<LcsOptions> parse_lcs_options(Args args, ReplyWriter& reply) {
       if (!length) return std::nullopt;
       options.shortest_match = static_cast<uint64_t>(std::max<int64_t>(*length, 0));
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   if (options.length && options.ranges) {
-    reply.error("ERR If you want both the length and indexes, please just use IDX.");
-    return std::nullopt;
+    return refuse_call("ERR If you want both the length and indexes, please just use IDX.", reply);
   }
   return options;
 }
@@ -163,8 +162,7 @@ std::string subsequence(std::string_view a, const std::vector<Match>& matches) {
 std::optional<uint64_t> compared_size(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
   const std::optional<Record> stored = keys.find_stored(key);
   if (stored && !holds_string(*stored)) {
-    reply.error("ERR The specified keys must contain string values");
-    return std::nullopt;
+    return refuse_call("ERR The specified keys must contain string values", reply);
   }
   const StringValue value(keys.view(), stored);
   pay_for_chunks(keys, value);

@@ -8,6 +8,7 @@
 #include "command/handled_value.h"
 #include "command/real.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -32,8 +33,7 @@ void add_integer(Keyspace& keys, std::string_view key, int64_t increment, ReplyW
 std::optional<int64_t> parse_decrement(std::string_view text, ReplyWriter& reply) {
   std::optional<int64_t> decrement = parse_integer(text, reply);
   if (decrement != std::numeric_limits<int64_t>::min()) return decrement;
-  reply.error("ERR decrement would overflow");
-  return std::nullopt;
+  return refuse_call("ERR decrement would overflow", reply);
 }
 
 constexpr std::string_view kNotFinite = "ERR increment would produce NaN or Infinity";

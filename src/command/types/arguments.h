@@ -18,7 +18,7 @@ bool parses(Args args, ReplyWriter& reply) {
   return kParse(args, kFixed..., reply).has_value();
 }
 
-// For parsers: these write the error, and return what says that they have.
+// For parsers: these write the error, and return nullopt or false.
 inline std::nullopt_t refuse_call(std::string_view error, ReplyWriter& reply) {
   reply.error(error);
   return std::nullopt;

@@ -25,8 +25,7 @@ std::optional<BitToSet> parse_setbit(Args args, ReplyWriter& reply) {
   const std::optional<uint64_t> offset = parse_bit_offset(args[2]);
   const std::optional<int64_t> bit = parse_integer(args[3]);
   if (offset && (bit == 0 || bit == 1)) return BitToSet{*offset, bit == 1};
-  reply.error(offset ? "ERR bit is not an integer or out of range" : kBadBitOffset);
-  return std::nullopt;
+  return refuse_call(offset ? "ERR bit is not an integer or out of range" : kBadBitOffset, reply);
 }
 
 void setbit(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -70,8 +69,7 @@ enum class RangeUnit : uint8_t { kByte, kBit };
 std::optional<RangeUnit> parse_range_unit(std::string_view text, ReplyWriter& reply) {
   if (is_word(text, "byte")) return RangeUnit::kByte;
   if (is_word(text, "bit")) return RangeUnit::kBit;
-  reply.error(errors::kSyntax);
-  return std::nullopt;
+  return refuse_call(errors::kSyntax, reply);
 }
 
 // The range from `start` to `end`, both included. Negative positions count from the end.
@@ -87,10 +85,7 @@ BitRange select_bits(const StringValue& value, int64_t start, int64_t end, Range
 std::optional<BitRange> parse_counted_range(Args args, const StringValue& value,
                                             ReplyWriter& reply) {
   if (args.size() == 2) return all_bits(value);
-  if (args.size() != 4 && args.size() != 5) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (args.size() != 4 && args.size() != 5) return refuse_call(errors::kSyntax, reply);
   const std::optional<int64_t> start = parse_integer(args[2], reply);
   if (!start) return std::nullopt;
   const std::optional<int64_t> end = parse_integer(args[3], reply);
@@ -138,10 +133,7 @@ void bitcount(Keyspace& keys, Args args, ReplyWriter& reply) {
 std::optional<BitRange> parse_searched_range(Args args, const StringValue& value,
                                              ReplyWriter& reply) {
   if (args.size() == 3) return all_bits(value);
-  if (args.size() > 6) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (args.size() > 6) return refuse_call(errors::kSyntax, reply);
   const std::optional<int64_t> start = parse_integer(args[3], reply);
   if (!start) return std::nullopt;
   const std::optional<RangeUnit> unit =

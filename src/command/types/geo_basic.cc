@@ -15,8 +15,7 @@ std::optional<GeoPosition> parse_position(std::string_view longitude, std::strin
   if (!y) return std::nullopt;
   const GeoPosition position{*x, *y};
   if (is_on_map(position)) return position;
-  reply.error(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *x, *y));
-  return std::nullopt;
+  return refuse_call(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *x, *y), reply);
 }
 
 std::optional<double> parse_unit(std::string_view text, ReplyWriter& reply) {
@@ -24,8 +23,7 @@ std::optional<double> parse_unit(std::string_view text, ReplyWriter& reply) {
   if (is_word(text, "km")) return 1000;
   if (is_word(text, "ft")) return 0.3048;
   if (is_word(text, "mi")) return 1609.34;
-  reply.error("ERR unsupported unit provided. please use M, KM, FT, MI");
-  return std::nullopt;
+  return refuse_call("ERR unsupported unit provided. please use M, KM, FT, MI", reply);
 }
 
 std::optional<GeoPosition> position_of_member(SortedSet& set, std::string_view member) {
@@ -83,8 +81,7 @@ std::optional<GeoAddCall> parse_geoadd(Args args, ReplyWriter& reply) {
   }
   const Args rest = args.subspan(first);
   if (rest.empty() || rest.size() % 3 != 0 || (options.only_new && options.only_old)) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
+    return refuse_call(errors::kSyntax, reply);
   }
   for (size_t i = 0; i < rest.size(); i += 3) {
     const std::optional<GeoPosition> position = parse_position(rest[i], rest[i + 1], reply);

@@ -4,6 +4,7 @@
 
 #include "command/real.h"
 #include "command/scan_options.h"
+#include "command/types/arguments.h"
 #include "command/types/hash_common.h"
 #include "command/types/random_count.h"
 #include "resp/growing_array.h"
@@ -159,8 +160,7 @@ void hincrby(Keyspace& keys, Args args, ReplyWriter& reply) {
 bool check_hincrbyfloat(Args args, ReplyWriter& reply) {
   const std::optional<Real> increment = parse_real(args[3]);
   if (increment && !increment->infinite) return true;
-  reply.error(increment ? "ERR value is NaN or Infinity" : errors::kNotFloat);
-  return false;
+  return fail_parsing(increment ? "ERR value is NaN or Infinity" : errors::kNotFloat, reply);
 }
 
 void hincrbyfloat(Keyspace& keys, Args args, ReplyWriter& reply) {

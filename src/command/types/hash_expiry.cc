@@ -6,6 +6,7 @@
 
 #include "command/handled_value.h"
 #include "command/strings/set_options.h"
+#include "command/types/arguments.h"
 #include "command/types/hash_common.h"
 
 namespace kvorum::command {
@@ -31,18 +32,13 @@ constexpr std::string_view kNoFields = "ERR Number of fields must be a positive 
 std::optional<Args> parse_fields(Args args, size_t at, size_t width, std::string_view no_fields,
                                  ReplyWriter& reply) {
   if (at + 2 >= args.size() || !is_word(args[at], "fields")) {
-    reply.error(kFieldsMissing);
-    return std::nullopt;
+    return refuse_call(kFieldsMissing, reply);
   }
   const std::optional<int64_t> count = parse_integer(args[at + 1]);
   const Args fields = args.subspan(at + 2);
-  if (!count || *count <= 0) {
-    reply.error(no_fields);
-    return std::nullopt;
-  }
+  if (!count || *count <= 0) return refuse_call(no_fields, reply);
   if (fields.size() % width != 0 || static_cast<uint64_t>(*count) != fields.size() / width) {
-    reply.error(kFieldsMismatch);
-    return std::nullopt;
+    return refuse_call(kFieldsMismatch, reply);
   }
   return fields;
 }
@@ -86,10 +82,7 @@ std::optional<UnixMillis> parse_field_deadline(std::string_view text, const Fiel
                                                UnixMillis now, ReplyWriter& reply) {
   const std::optional<int64_t> number = parse_integer(text, reply);
   if (!number) return std::nullopt;
-  if (*number < 0) {
-    reply.error("ERR invalid expire time, must be >= 0");
-    return std::nullopt;
-  }
+  if (*number < 0) return refuse_call("ERR invalid expire time, must be >= 0", reply);
   const int64_t factor = time.unit == TimeUnit::kSeconds ? 1000 : 1;
   const int64_t start = time.base == TimeBase::kNow ? static_cast<int64_t>(now) : 0;
   int64_t deadline = 0;
@@ -227,8 +220,7 @@ std::optional<FieldOptions> parse_field_options(Args args, size_t first, SetDial
   const std::optional<SetOptions> set =
       parse_set_options(args.first(options.fields_at), first, dialect);
   if (!set || set->get || set->condition != SetCondition::kAlways) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
+    return refuse_call(errors::kSyntax, reply);
   }
   options.set = *set;
   if (!set->has_time) return options;

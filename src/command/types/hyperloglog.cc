@@ -5,6 +5,7 @@
 
 #include "command/families.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 #include "command/types/hyperloglog_value.h"
 
 namespace kvorum::command {
@@ -36,8 +37,7 @@ std::optional<std::string_view> read_hyperloglog(Keyspace& keys, const StringVal
   if (!value.exists() || has_hyperloglog_header(start, value.size())) {
     return read_whole_string(keys, value, buffer);
   }
-  reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
-  return std::nullopt;
+  return refuse_call("WRONGTYPE Key is not a valid HyperLogLog string value.", reply);
 }
 
 // False: the error reply was written.

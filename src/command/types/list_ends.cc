@@ -41,8 +41,7 @@ namespace {
 std::optional<Side> parse_side(std::string_view text, ReplyWriter& reply) {
   if (is_word(text, "left")) return Side::kLeft;
   if (is_word(text, "right")) return Side::kRight;
-  reply.error(errors::kSyntax);
-  return std::nullopt;
+  return refuse_call(errors::kSyntax, reply);
 }
 
 enum class IfNoList : uint8_t { kCreate, kDoNothing };

@@ -127,8 +127,7 @@ std::optional<ListSearch> parse_search(Args args, ReplyWriter& reply) {
       if (!most) return std::nullopt;
       search.elements_max = *most;
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   return search;
@@ -185,8 +184,7 @@ std::optional<HandledValue> searched_list(Args args) {
 
 bool check_linsert(Args args, ReplyWriter& reply) {
   if (is_word(args[2], "before") || is_word(args[2], "after")) return true;
-  reply.error(errors::kSyntax);
-  return false;
+  return fail_parsing(errors::kSyntax, reply);
 }
 
 // As in Redis, the pivot is the first element that equals it.

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "command/types/arguments.h"
+
 namespace kvorum::command {
 namespace {
 
@@ -29,13 +31,11 @@ std::optional<RandomOptions> parse_random_options(Args args, std::string_view wi
   const std::optional<int64_t> count = parse_random_count(args[2], reply);
   if (!count) return std::nullopt;
   if (args.size() > 4 || (args.size() == 4 && !is_word(args[3], with_values))) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
+    return refuse_call(errors::kSyntax, reply);
   }
   const bool pairs = args.size() == 4;
   if (pairs && (*count < -kCountMax / 2 || *count > kCountMax / 2)) {
-    reply.error("ERR value is out of range");
-    return std::nullopt;
+    return refuse_call("ERR value is out of range", reply);
   }
   return RandomOptions{*count, pairs};
 }

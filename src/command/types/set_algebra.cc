@@ -224,21 +224,19 @@ struct InterCard {
 };
 
 std::optional<InterCard> parse_sintercard(Args args, ReplyWriter& reply) {
-  const auto refuse = [&reply](std::string_view error) {
-    reply.error(error);
-    return std::nullopt;
-  };
   const int64_t count = parse_integer(args[1]).value_or(0);
-  if (count < 1) return refuse("ERR numkeys should be greater than 0");
+  if (count < 1) return refuse_call("ERR numkeys should be greater than 0", reply);
   const Args rest = args.subspan(2);
   if (static_cast<uint64_t>(count) > rest.size()) {
-    return refuse("ERR Number of keys can't be greater than number of args");
+    return refuse_call("ERR Number of keys can't be greater than number of args", reply);
   }
   InterCard call{.keys = rest.first(static_cast<size_t>(count))};
   for (size_t i = call.keys.size(); i < rest.size(); i += 2) {
-    if (i + 1 == rest.size() || !is_word(rest[i], "limit")) return refuse(errors::kSyntax);
+    if (i + 1 == rest.size() || !is_word(rest[i], "limit")) {
+      return refuse_call(errors::kSyntax, reply);
+    }
     const int64_t limit = parse_integer(rest[i + 1]).value_or(-1);
-    if (limit < 0) return refuse("ERR LIMIT can't be negative");
+    if (limit < 0) return refuse_call("ERR LIMIT can't be negative", reply);
     call.limit = static_cast<uint64_t>(limit);
   }
   return call;

@@ -135,8 +135,7 @@ uint64_t returned_by_spop(Keyspace& keys, Args args) {
 std::optional<int64_t> parse_srandmember(Args args, ReplyWriter& reply) {
   if (args.size() == 2) return 1;
   if (args.size() == 3) return parse_random_count(args[2], reply);
-  reply.error(errors::kSyntax);
-  return std::nullopt;
+  return refuse_call(errors::kSyntax, reply);
 }
 
 void srandmember(Keyspace& keys, Args args, ReplyWriter& reply) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
 #include "state/memory/unpaid_reads.h"
@@ -77,8 +78,7 @@ std::optional<SortOptions> parse_sort(Args args, bool may_store, ReplyWriter& re
     } else if (left >= 1 && may_store && is_word(args[i], "store")) {
       options.store_at = args[++i];
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   return options;

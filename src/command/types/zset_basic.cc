@@ -53,15 +53,9 @@ std::optional<ZAddCall> parse_zadd(Args args, bool increment, ReplyWriter& reply
   ZAddCall call;
   call.options.increment = increment;
   const Args pairs = take_zadd_options(args, call.options);
-  if (pairs.empty() || pairs.size() % 2 != 0) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (pairs.empty() || pairs.size() % 2 != 0) return refuse_call(errors::kSyntax, reply);
   const std::string_view conflict = zadd_conflict(call.options, pairs.size() / 2);
-  if (!conflict.empty()) {
-    reply.error(conflict);
-    return std::nullopt;
-  }
+  if (!conflict.empty()) return refuse_call(conflict, reply);
   call.elements.reserve(pairs.size() / 2);
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const std::optional<double> score = parse_double(pairs[i], reply);

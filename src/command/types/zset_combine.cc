@@ -66,10 +66,7 @@ std::optional<Args> parse_combined_keys(Args args, const CombineDialect& dialect
     return std::nullopt;
   }
   const Args rest = args.subspan(dialect.count_at + 1);
-  if (static_cast<uint64_t>(*count) > rest.size()) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (static_cast<uint64_t>(*count) > rest.size()) return refuse_call(errors::kSyntax, reply);
   return rest.first(static_cast<size_t>(*count));
 }
 
@@ -86,8 +83,7 @@ std::optional<Aggregate> parse_aggregate(std::string_view text, ReplyWriter& rep
   if (is_word(text, "sum")) return aggregate_sum;
   if (is_word(text, "min")) return aggregate_min;
   if (is_word(text, "max")) return aggregate_max;
-  reply.error(errors::kSyntax);
-  return std::nullopt;
+  return refuse_call(errors::kSyntax, reply);
 }
 
 // `options` are the arguments after the keys. Also sets the weights of the sources.
@@ -115,8 +111,7 @@ std::optional<CombineOptions> parse_combine_options(Args options, const CombineD
       parsed.limit = *limit > 0 ? *limit : std::numeric_limits<uint64_t>::max();
       used = 2;
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
     options = options.subspan(used);
   }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "command/types/arguments.h"
 #include "state/collection/sort_key.h"
 
 namespace kvorum::command {
@@ -89,16 +90,12 @@ std::optional<RangeLimits> RangeLimits::parse(RangeBy by, std::string_view first
     limits.stop_ = *stop;
   } else if (by == RangeBy::kScore) {
     const std::optional<SortedRange> scores = parse_scores(first, last);
-    if (!scores) {
-      reply.error("ERR min or max is not a float");
-      return std::nullopt;
-    }
+    if (!scores) return refuse_call("ERR min or max is not a float", reply);
     limits.scores_ = *scores;
   } else {
     limits.names_ = {first, last};
     if (!limits.names_.is_valid()) {
-      reply.error("ERR min or max not valid string range item");
-      return std::nullopt;
+      return refuse_call("ERR min or max not valid string range item", reply);
     }
   }
   return limits;
@@ -137,8 +134,7 @@ std::optional<RangeCall> parse_range(Args args, const RangeDialect& dialect, Rep
       call.limit = *limit;
       i += 2;
     } else if (!take_range_option(args[i], dialect, call, by)) {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   if (!check_range_options(call, by, reply)) return std::nullopt;
