@@ -23,7 +23,7 @@ endif()
 # The load generators of the scenarios. They speak the protocols of Redis and etcd.
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
-add_library(load_common OBJECT load/cpu_time.cc load/grpc_connection.cc load/load_sockets.cc)
+add_library(load_common OBJECT load/grpc_connection.cc load/load_sockets.cc)
 target_include_directories(load_common SYSTEM PUBLIC ${PROTOZERO_INCLUDE_DIR})
 target_link_libraries(load_common PUBLIC kvorum_options kvorum_base kvorum_resp PkgConfig::NGHTTP2)
 

@@ -19,15 +19,13 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "benchmarks/load/cpu_time.h"
 #include "benchmarks/load/latency_histogram.h"
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/reply_scanner.h"
+#include "benchmarks/load/timing.h"
 
 namespace kvorum::benchmarks {
 namespace {
-
-using Clock = std::chrono::steady_clock;
 
 struct Job {
   std::string endpoint;
@@ -126,7 +124,7 @@ class CacheLoad {
     while (latencies_.count() < job_.requests) {
       for (const size_t i : sockets_.wait()) receive(i);
     }
-    const double seconds = std::chrono::duration<double>(Clock::now() - begin).count();
+    const double seconds = seconds_since(begin);
     const auto requests = static_cast<double>(job_.requests);
     fmt::print(R"({{"hit_percent": {:.4f}, "set_bytes": {}, "seconds": {:.6f}, "rps": {:.6g}, )"
                R"("p99_ms": {}, "generator_busy": {:.2f}}})"

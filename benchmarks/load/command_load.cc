@@ -14,15 +14,13 @@
 #include "base/check.h"
 #include "base/splitmix64.h"
 #include "benchmarks/load/command_step.h"
-#include "benchmarks/load/cpu_time.h"
 #include "benchmarks/load/latency_histogram.h"
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/reply_scanner.h"
+#include "benchmarks/load/timing.h"
 
 namespace kvorum::benchmarks {
 namespace {
-
-using Clock = std::chrono::steady_clock;
 
 struct Job {
   std::string endpoint;

@@ -16,13 +16,11 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "benchmarks/load/cpu_time.h"
 #include "benchmarks/load/load_target.h"
+#include "benchmarks/load/timing.h"
 
 namespace kvorum::benchmarks {
 namespace {
-
-using Clock = std::chrono::steady_clock;
 
 constexpr size_t kValueSourceBytes = size_t{64} << 10;
 
@@ -36,10 +34,6 @@ struct Options {
   double warm_up_seconds = 0.2;
   uint64_t seed = 1;
 };
-
-double since(Clock::time_point begin) {
-  return std::chrono::duration<double>(Clock::now() - begin).count();
-}
 
 // In milliseconds; the smallest that `part` of all do not exceed.
 double percentile(std::vector<double>& latencies, double part) {
@@ -71,7 +65,7 @@ class Load {
         if (next < options_.keys) put(answer.connection, next++);
       }
     }
-    return since(begin);
+    return seconds_since(begin);
   }
 
   nlohmann::json measure() {
@@ -82,7 +76,7 @@ class Load {
     const auto begin = Clock::now();
     const double cpu_before = cpu_seconds();
     run(options_.seconds);
-    const double took = since(begin);
+    const double took = seconds_since(begin);
     const double cpu = cpu_seconds() - cpu_before;
     const uint64_t count = latencies_.size();
     finish();
@@ -106,12 +100,11 @@ class Load {
   }
 
   void run(double seconds) {
-    const auto end = Clock::now() + std::chrono::duration_cast<Clock::duration>(
-                                        std::chrono::duration<double>(seconds));
+    const auto end = Clock::now() + to_ns(seconds);
     while (Clock::now() < end) {
       for (const Answer& answer : answers()) {
         if (answer.good) {
-          latencies_.push_back(since(sent_[answer.connection]));
+          latencies_.push_back(seconds_since(sent_[answer.connection]));
         } else {
           ++errors_;
         }
@@ -178,11 +171,7 @@ std::optional<int> parse(int argc, char** argv, Options& options) {
   app.add_option("--seconds", options.seconds);
   app.add_option("--warm-up", options.warm_up_seconds, "seconds that are not counted");
   app.add_option("--seed", options.seed);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error);
-  }
+  CLI11_PARSE(app, argc, argv);
   options.fill = operation == "fill";
   options.operation = operation == "get" ? Operation::kGet : Operation::kPut;
   return std::nullopt;

@@ -54,11 +54,7 @@ std::optional<int> parse(int argc, char** argv, Options& options) {
       ->check(CLI::Range(0, 10'000));
   app.add_option("--away", resume.away_seconds, "seconds before they resume");
   app.add_option("--limit", resume.limit_seconds, "seconds after which a step is given up");
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error);
-  }
+  CLI11_PARSE(app, argc, argv);
   return std::nullopt;
 }
 
@@ -84,8 +80,7 @@ int run(int argc, char** argv) {
   WatchLoad load(options.load);
   load.subscribe();
   if (options.idle) {
-    fmt::print("ready\n");
-    std::fflush(stdout);
+    announce("ready");
     while (std::getchar() != EOF) {
     }
     return 0;

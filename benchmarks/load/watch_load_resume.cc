@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "benchmarks/load/cpu_time.h"
+#include "benchmarks/load/timing.h"
 
 namespace kvorum::benchmarks {
 namespace {
@@ -26,10 +26,6 @@ constexpr size_t kProbedWatchers = 100;
 // The tags of writes.
 constexpr uint32_t kWatchedWrite = 0;
 constexpr uint32_t kOtherWrite = 1;
-
-double seconds_since(Clock::time_point start) {
-  return std::chrono::duration<double>(Clock::now() - start).count();
-}
 
 std::string watched_key(size_t key) {
   return fmt::format("{}{:08}", kWatchedPrefix, key);

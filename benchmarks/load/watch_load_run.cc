@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/splitmix64.h"
-#include "benchmarks/load/cpu_time.h"
+#include "benchmarks/load/timing.h"
 
 namespace kvorum::benchmarks {
 namespace {
@@ -23,11 +23,20 @@ constexpr size_t kUnderWayMax = 4096;
 constexpr nanoseconds kWaitMax = std::chrono::milliseconds(100);
 constexpr nanoseconds kSilenceMax = std::chrono::seconds(10);
 
-}  // namespace
-
-nanoseconds to_ns(double seconds) {
-  return std::chrono::duration_cast<nanoseconds>(std::chrono::duration<double>(seconds));
+// False: `progress` has stood still for kSilenceMax before `is_done`.
+template <class IsDone, class Progress>
+bool wait_until(WatchTarget& target, const IsDone& is_done, const Progress& progress) {
+  for (auto last_came = Clock::now(); !is_done();) {
+    const uint64_t before = progress();
+    target.wait(kWaitMax);
+    const auto now = Clock::now();
+    if (progress() > before) last_came = now;
+    if (now - last_came > kSilenceMax) return false;
+  }
+  return true;
 }
+
+}  // namespace
 
 void announce(std::string_view what) {
   fmt::print("{}\n", what);
@@ -55,15 +64,9 @@ void WatchLoad::subscribe() {
   for (size_t i = 0; i < options_.target.watchers; ++i) {
     target_->watch(i, name_of_watched(i), prefix);
   }
-  auto last_came = Clock::now();
-  while (watching_ < options_.target.watchers) {
-    const size_t before = watching_;
-    target_->wait(kWaitMax);
-    const auto now = Clock::now();
-    if (watching_ > before) last_came = now;
-    if (now - last_came > kSilenceMax) {
-      die("only {} of {} watchers were subscribed", watching_, options_.target.watchers);
-    }
+  const auto is_done = [this] { return watching_ >= options_.target.watchers; };
+  if (!wait_until(*target_, is_done, [this] { return watching_; })) {
+    die("only {} of {} watchers were subscribed", watching_, options_.target.watchers);
   }
 }
 
@@ -78,7 +81,9 @@ nlohmann::json WatchLoad::measure() {
   const Counters end = counters();
   counting_ = false;
   announce("end");
-  finish();
+  // Waits for what is under way, until nothing comes any more.
+  const auto is_done = [this] { return under_way() == 0; };
+  wait_until(*target_, is_done, [this] { return check_.delivered() + written_; });
   return result(begin, end);
 }
 
@@ -165,17 +170,6 @@ void WatchLoad::run(double seconds) {
       longest = std::clamp<nanoseconds>(next_due_ - now, nanoseconds(0), longest);
     }
     target_->wait(longest);
-  }
-}
-
-void WatchLoad::finish() {
-  auto last_came = Clock::now();
-  while (under_way() > 0) {
-    const uint64_t before = check_.delivered() + written_;
-    target_->wait(kWaitMax);
-    const auto now = Clock::now();
-    if (check_.delivered() + written_ > before) last_came = now;
-    if (now - last_came > kSilenceMax) return;
   }
 }
 

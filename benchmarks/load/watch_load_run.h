@@ -37,7 +37,6 @@ struct WatchLoadOptions {
   uint64_t seed = 1;
 };
 
-std::chrono::nanoseconds to_ns(double seconds);
 // Prints a line for the scenario that runs the generator.
 void announce(std::string_view what);
 std::unique_ptr<WatchTarget> connect(const WatchLoadOptions& options, WatchListener& listener);
@@ -66,8 +65,6 @@ class WatchLoad : private WatchListener {
   void send_due(Clock::time_point now);
   void write(Clock::time_point now);
   void run(double seconds);
-  // Waits for what is under way, until nothing comes any more.
-  void finish();
   size_t under_way() const { return left_.size() - free_slots_.size(); }
   void one_done(uint32_t slot);
 

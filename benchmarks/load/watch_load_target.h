@@ -14,10 +14,9 @@
 #include <vector>
 
 #include "base/check.h"
+#include "benchmarks/load/timing.h"
 
 namespace kvorum::benchmarks {
-
-using Clock = std::chrono::steady_clock;
 
 struct WatchTargetOptions {
   std::string endpoint;  // "127.0.0.1:6379"

@@ -12,8 +12,9 @@ namespace kvorum {
 
 class BenchFolder {
  public:
-  BenchFolder() : path_((std::filesystem::temp_directory_path() / "kvorum-bench-XXXXXX").string()) {
-    CHECK(::mkdtemp(path_.data()) != nullptr);
+  explicit BenchFolder(const std::filesystem::path& parent = std::filesystem::temp_directory_path())
+      : path_((parent / "kvorum-bench-XXXXXX").string()) {
+    CHECK(::mkdtemp(path_.data()) != nullptr, "can't make {}", path_);
   }
   ~BenchFolder() { std::filesystem::remove_all(path_); }
   BenchFolder(const BenchFolder&) = delete;

@@ -4,12 +4,12 @@
 #include <fmt/format.h>
 
 #include <cstdlib>
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/check.h"
+#include "benchmarks/micro/bench_folder.h"
 #include "storage/wal/wal.h"
 #include "storage/wal/wal_format.h"
 
@@ -31,31 +31,16 @@ std::vector<raft::EntryPtr> make_entries(uint64_t first, int64_t count) {
   return entries;
 }
 
-// A folder on the disk to measure, gone at the end.
-class BenchFolder {
- public:
-  BenchFolder() {
-    const char* root = std::getenv("KVORUM_BENCH_DIR");
-    path_ = std::string(root != nullptr ? root : ".") + "/wal_bench_XXXXXX";
-    CHECK(::mkdtemp(path_.data()) != nullptr, "can't make {}", path_);
-  }
-  ~BenchFolder() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  BenchFolder(const BenchFolder&) = delete;
-  BenchFolder& operator=(const BenchFolder&) = delete;
-  std::string wal() const { return path_ + "/wal"; }
-
- private:
-  std::string path_;
-};
+const char* measured_disk() {
+  const char* root = std::getenv("KVORUM_BENCH_DIR");
+  return root != nullptr ? root : ".";
+}
 
 void append(benchmark::State& state) {
-  BenchFolder folder;
+  const BenchFolder folder(measured_disk());
   auto files = make_posix_file_system();
   WalRecovery recovery;
-  auto wal = Wal::open(*files, WalOptions{folder.wal()}, raft::Index(), recovery);
+  auto wal = Wal::open(*files, WalOptions{folder.path() + "/wal"}, raft::Index(), recovery);
   CHECK(wal.has_value(), "{}", wal.error().message);
   uint64_t next = 1;
   for (auto _ : state) {
@@ -88,11 +73,11 @@ BENCHMARK(encode)->Arg(1)->Arg(16)->Arg(256);
 
 // Starting on a log of about `range` MiB of entries that the store does not hold.
 void open(benchmark::State& state) {
-  BenchFolder folder;
+  const BenchFolder folder(measured_disk());
   auto files = make_posix_file_system();
   WalRecovery recovery;
   {
-    auto wal = Wal::open(*files, WalOptions{folder.wal()}, raft::Index(), recovery);
+    auto wal = Wal::open(*files, WalOptions{folder.path() + "/wal"}, raft::Index(), recovery);
     CHECK(wal.has_value(), "{}", wal.error().message);
     uint64_t next = 1;
     while ((*wal)->bytes() < static_cast<uint64_t>(state.range(0)) << 20) {
@@ -103,7 +88,7 @@ void open(benchmark::State& state) {
     }
   }
   for (auto _ : state) {
-    auto wal = Wal::open(*files, WalOptions{folder.wal()}, raft::Index(), recovery);
+    auto wal = Wal::open(*files, WalOptions{folder.path() + "/wal"}, raft::Index(), recovery);
     CHECK(wal.has_value());
   }
   state.counters["entries"] = static_cast<double>(recovery.entries.size());
