@@ -9,12 +9,6 @@ using storage::KeyHeader;
 
 namespace {
 
-// One of the four EXPIRE commands.
-struct ExpireCommand {
-  std::string_view name;
-  TimeUnit unit;
-  TimeBase base;
-};
 constexpr ExpireCommand kExpire{"expire", TimeUnit::kSeconds, TimeBase::kNow};
 constexpr ExpireCommand kPexpire{"pexpire", TimeUnit::kMilliseconds, TimeBase::kNow};
 constexpr ExpireCommand kExpireAt{"expireat", TimeUnit::kSeconds, TimeBase::kEpoch};
@@ -59,15 +53,7 @@ std::optional<ExpireOptions> parse_expire_options(Args args, ReplyWriter& reply)
 std::optional<int64_t> parse_time(const ExpireCommand& command, std::string_view text,
                                   UnixMillis now, ReplyWriter& reply) {
   const std::optional<int64_t> time = parse_integer(text, reply);
-  if (!time) return std::nullopt;
-  const int64_t factor = command.unit == TimeUnit::kSeconds ? 1000 : 1;
-  const int64_t start = command.base == TimeBase::kNow ? static_cast<int64_t>(now) : 0;
-  int64_t when = 0;
-  if (__builtin_mul_overflow(*time, factor, &when) || __builtin_add_overflow(when, start, &when)) {
-    write_invalid_expire(command.name, reply);
-    return std::nullopt;
-  }
-  return when;
+  return time ? command.deadline_of(*time, now, reply) : std::nullopt;
 }
 
 // A key without a deadline is treated as if it expired later than any time.

@@ -67,10 +67,6 @@ void decr(Keyspace& keys, Args args, ReplyWriter& reply) {
   add_integer(keys, args[1], -1, reply);
 }
 
-bool check_incrby(Args args, ReplyWriter& reply) {
-  return parse_integer(args[2], reply).has_value();
-}
-
 void incrby(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<int64_t> increment = parse_integer(args[2], reply);
   if (increment) add_integer(keys, args[1], *increment, reply);
@@ -133,7 +129,7 @@ constexpr CommandSpec kStringNumbersRows[] = {
      .summary = "Adds to the integer at a key, which is 0 before it exists",
      .syntax = "key increment",
      .handler = Write{incrby},
-     .check = check_incrby},
+     .check = check_integer<2>},
     {.name = "decrby",
      .arity = 3,
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,

@@ -18,6 +18,11 @@ bool parses(Args args, ReplyWriter& reply) {
   return kParse(args, kFixed..., reply).has_value();
 }
 
+template <size_t kAt>
+bool check_integer(Args args, ReplyWriter& reply) {
+  return parse_integer(args[kAt], reply).has_value();
+}
+
 // For parsers: these write the error, and return nullopt or false.
 inline std::nullopt_t refuse_call(std::string_view error, ReplyWriter& reply) {
   reply.error(error);
@@ -44,6 +49,25 @@ inline std::optional<uint64_t> parse_count(std::string_view text, std::string_vi
   if (*count >= 0) return static_cast<uint64_t>(*count);
   return refuse_call(negative, reply);
 }
+
+// What the time means for EXPIRE, HEXPIRE or one of their relatives.
+struct ExpireCommand {
+  std::string_view name;
+  TimeUnit unit;
+  TimeBase base;
+
+  // In Unix milliseconds. nullopt: it overflows, and an error reply was written.
+  std::optional<int64_t> deadline_of(int64_t time, UnixMillis now, ReplyWriter& reply) const {
+    const int64_t factor = unit == TimeUnit::kSeconds ? 1000 : 1;
+    const int64_t start = base == TimeBase::kNow ? static_cast<int64_t>(now) : 0;
+    int64_t when = 0;
+    if (__builtin_mul_overflow(time, factor, &when) || __builtin_add_overflow(when, start, &when)) {
+      write_invalid_expire(name, reply);
+      return std::nullopt;
+    }
+    return when;
+  }
+};
 
 // The count of `<command> key [count]`. nullopt: an error reply was written.
 inline std::optional<uint64_t> parse_popped(Args args, ReplyWriter& reply) {
@@ -78,8 +102,9 @@ inline std::optional<PopFromFirst> parse_mpop(Args args, std::string_view front,
   if (!from_front && !is_word(options[0], back)) return refuse_call(errors::kSyntax, reply);
   const bool with_count = options.size() > 2 && is_word(options[1], "count");
   std::optional<uint64_t> count = 1;
-  if (with_count)
+  if (with_count) {
     count = parse_at_least(options[2], 1, "ERR count should be greater than 0", reply);
+  }
   if (!count) return std::nullopt;
   if (options.size() != (with_count ? 3 : 1)) return refuse_call(errors::kSyntax, reply);
   return PopFromFirst{rest.first(*key_count), !from_front, *count};

@@ -133,10 +133,6 @@ void write_hash(Keyspace& keys, Args args, ReplyWriter& reply) {
   });
 }
 
-bool check_hincrby(Args args, ReplyWriter& reply) {
-  return parse_integer(args[3], reply).has_value();
-}
-
 void hincrby(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<int64_t> increment = parse_integer(args[3], reply);
   if (!increment) return;
@@ -399,7 +395,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Adds to the integer in a field, which is 0 before it exists",
      .syntax = "key field increment",
      .handler = Write{hincrby},
-     .check = check_hincrby,
+     .check = check_integer<3>,
      .level = kDataTypes},
     {.name = "hincrbyfloat",
      .arity = 4,

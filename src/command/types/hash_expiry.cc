@@ -61,15 +61,10 @@ bool allows(DeadlineCondition condition, UnixMillis old, UnixMillis deadline) {
   return false;
 }
 
-struct FieldTime {
-  std::string_view command;
-  TimeUnit unit;
-  TimeBase base;
-};
-constexpr FieldTime kHExpireTime{"hexpire", TimeUnit::kSeconds, TimeBase::kNow};
-constexpr FieldTime kHPExpireTime{"hpexpire", TimeUnit::kMilliseconds, TimeBase::kNow};
-constexpr FieldTime kHExpireAtTime{"hexpireat", TimeUnit::kSeconds, TimeBase::kEpoch};
-constexpr FieldTime kHPExpireAtTime{"hpexpireat", TimeUnit::kMilliseconds, TimeBase::kEpoch};
+constexpr ExpireCommand kHExpireTime{"hexpire", TimeUnit::kSeconds, TimeBase::kNow};
+constexpr ExpireCommand kHPExpireTime{"hpexpire", TimeUnit::kMilliseconds, TimeBase::kNow};
+constexpr ExpireCommand kHExpireAtTime{"hexpireat", TimeUnit::kSeconds, TimeBase::kEpoch};
+constexpr ExpireCommand kHPExpireAtTime{"hpexpireat", TimeUnit::kMilliseconds, TimeBase::kEpoch};
 
 struct FieldExpiry {
   UnixMillis deadline = 0;
@@ -78,23 +73,15 @@ struct FieldExpiry {
 };
 
 // Unlike the time to live of a key, 0 is allowed.
-std::optional<UnixMillis> parse_field_deadline(std::string_view text, const FieldTime& time,
+std::optional<UnixMillis> parse_field_deadline(std::string_view text, const ExpireCommand& time,
                                                UnixMillis now, ReplyWriter& reply) {
-  const std::optional<int64_t> number = parse_integer(text, reply);
+  const auto number = parse_count(text, "ERR invalid expire time, must be >= 0", reply);
   if (!number) return std::nullopt;
-  if (*number < 0) return refuse_call("ERR invalid expire time, must be >= 0", reply);
-  const int64_t factor = time.unit == TimeUnit::kSeconds ? 1000 : 1;
-  const int64_t start = time.base == TimeBase::kNow ? static_cast<int64_t>(now) : 0;
-  int64_t deadline = 0;
-  if (__builtin_mul_overflow(*number, factor, &deadline) ||
-      __builtin_add_overflow(deadline, start, &deadline)) {
-    write_invalid_expire(time.command, reply);
-    return std::nullopt;
-  }
-  return static_cast<UnixMillis>(deadline);
+  const auto deadline = time.deadline_of(static_cast<int64_t>(*number), now, reply);
+  return deadline ? std::optional(static_cast<UnixMillis>(*deadline)) : std::nullopt;
 }
 
-std::optional<FieldExpiry> parse_expiry(Args args, const FieldTime& time, UnixMillis now,
+std::optional<FieldExpiry> parse_expiry(Args args, const ExpireCommand& time, UnixMillis now,
                                         ReplyWriter& reply) {
   FieldExpiry expiry;
   const std::optional<UnixMillis> deadline = parse_field_deadline(args[2], time, now, reply);
@@ -130,7 +117,7 @@ int64_t expire_field(Keyspace& keys, HashEdit& hash, std::string_view field,
   return kDone;
 }
 
-template <const FieldTime& time>
+template <const ExpireCommand& time>
 void hexpire(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<HashEdit> hash = open_hash(keys, args[1], reply);
   if (!hash) return;

@@ -206,10 +206,6 @@ void linsert(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(static_cast<int64_t>(list->count()));
 }
 
-bool check_lrem(Args args, ReplyWriter& reply) {
-  return parse_integer(args[2], reply).has_value();
-}
-
 void lrem(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<int64_t> count = parse_integer(args[2], reply);
   if (!count) return;
@@ -326,7 +322,7 @@ constexpr CommandSpec kListPositionsRows[] = {
      .summary = "Removes elements that equal a value",
      .syntax = "key count element",
      .handler = Write{lrem, searched_list},
-     .check = check_lrem,
+     .check = check_integer<2>,
      .level = kDataTypes},
     {.name = "ltrim",
      .arity = 4,
