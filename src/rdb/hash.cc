@@ -48,7 +48,8 @@ Hash hash_of(std::vector<std::string>&& elements, size_t width, Reader& reader) 
   return hash;
 }
 
-Hash read_fields(bool expiring, Reader& reader) {
+Hash read_fields(Type type, Reader& reader) {
+  const bool expiring = type == Type::kExpiringHash;
   Hash hash;
   const uint64_t first = expiring ? reader.u64_le() : 0;
   const uint64_t count = reader.count();
@@ -61,20 +62,9 @@ Hash read_fields(bool expiring, Reader& reader) {
     if (after != 0) field.deadline = first + after - 1;
     field.name = reader.string();
     field.value = reader.string();
-    hash.fields.push_back(std::move(field));
-  }
-  return hash;
-}
-
-Hash read_valkey_fields(Reader& reader) {
-  Hash hash;
-  const uint64_t count = reader.count();
-  for (uint64_t i = 0; i < count && reader.ok(); ++i) {
-    if (reader.is_part_full()) reader.pass_on(checked_hash(std::exchange(hash, {}), reader));
-    Field field;
-    field.name = reader.string();
-    field.value = reader.string();
-    if (const uint64_t deadline = reader.u64_le(); deadline != kValkeyNoDeadline) {
+    const uint64_t deadline =
+        type == Type::kValkeyExpiringHash ? reader.u64_le() : kValkeyNoDeadline;
+    if (deadline != kValkeyNoDeadline) {
       reader.expect(static_cast<int64_t>(deadline) >= 0);
       // Valkey allows later deadlines than Redis, whose limit is in the year 4199.
       field.deadline = std::clamp<uint64_t>(deadline, 1, kDeadlineMax);
@@ -95,10 +85,8 @@ Hash read_any_hash(Type type, Reader& reader) {
     case Type::kExpiringHashListpack:
       reader.u64_le();
       return hash_of(read_listpack(reader), 3, reader);
-    case Type::kValkeyExpiringHash:
-      return read_valkey_fields(reader);
     default:
-      return read_fields(type == Type::kExpiringHash, reader);
+      return read_fields(type, reader);
   }
 }
 

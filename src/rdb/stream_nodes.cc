@@ -1,5 +1,6 @@
 #include "rdb/stream_nodes.h"
 
+#include <algorithm>
 #include <charconv>
 #include <span>
 
@@ -88,11 +89,8 @@ class NodeReader {
 };
 
 bool same_names(const StreamEntry& a, const StreamEntry& b) {
-  if (a.fields.size() != b.fields.size()) return false;
-  for (size_t i = 0; i < a.fields.size(); ++i) {
-    if (a.fields[i].first != b.fields[i].first) return false;
-  }
-  return true;
+  const auto same = [](const auto& one, const auto& other) { return one.first == other.first; };
+  return std::ranges::equal(a.fields, b.fields, same);
 }
 
 void add_entry(const StreamEntry& entry, const StreamEntry& first, ListpackWriter& node) {
