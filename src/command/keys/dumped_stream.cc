@@ -147,7 +147,8 @@ void put_group(StreamWriter& stream, const rdb::Group& group, FeatureLevel level
 
 }  // namespace
 
-rdb::Stream read_stream(Keyspace& keys, std::string_view stored, DumpAllowance& allowance) {
+std::optional<rdb::Value> load_stream(Keyspace& keys, std::string_view stored,
+                                      DumpAllowance& allowance) {
   Stream stream(keys, stored);
   rdb::Stream dumped;
   dumped.last_id = dumped_id(stream.head().last);

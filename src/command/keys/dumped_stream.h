@@ -1,6 +1,7 @@
 // A whole stream with its consumer groups, as DUMP and the export read it and RESTORE stores it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,7 +13,8 @@
 
 namespace kvorum::command {
 
-rdb::Stream read_stream(Keyspace& keys, std::string_view stored, DumpAllowance& allowance);
+std::optional<rdb::Value> load_stream(Keyspace& keys, std::string_view stored,
+                                      DumpAllowance& allowance);
 // Writes the value a few entries at a time.
 void export_stream(Keyspace& keys, std::string_view stored, rdb::FileWriter& file);
 

@@ -125,11 +125,6 @@ std::string store_sorted_set(Keyspace& keys, ParsedDump& value) {
   return set.stored();
 }
 
-std::optional<rdb::Value> load_stream(Keyspace& keys, std::string_view stored,
-                                      DumpAllowance& allowance) {
-  return read_stream(keys, stored, allowance);
-}
-
 std::string store_stream(Keyspace& keys, ParsedDump& value) {
   StreamWriter stream(keys, {});
   store_parts<rdb::Stream>(keys, value,
