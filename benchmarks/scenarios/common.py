@@ -1,14 +1,19 @@
 """What the benchmark programs share: where they run, what the machine is, and fast loading."""
 
+import argparse
 import csv
+import math
 import os
 import pathlib
 import platform
+import socket
 import statistics
 import subprocess
+import sys
 import time
 
 from tests.clients import harness, threads
+from tests.cluster.nodes import Cluster
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 harness.cache_arguments.clear()  # measured is what users run
@@ -16,6 +21,10 @@ harness.cache_arguments.clear()  # measured is what users run
 OK = b"+OK\r\n"
 CALIBRATION_SECONDS = 0.3
 REQUESTS_MIN = 500
+INSTALL = """On Debian 12, what is missing comes with
+  bash -c 'source tools/common.sh; install_packages build run test bench'
+  cmake --preset release -DKVORUM_BENCHMARKS=ON
+  cmake --build --preset release --target kvorum"""
 
 
 def folder():
@@ -25,13 +34,34 @@ def folder():
     return path
 
 
+def parser(description):
+    """Its help keeps the line breaks of `description`."""
+    formatter = argparse.RawDescriptionHelpFormatter
+    return argparse.ArgumentParser(description=description, formatter_class=formatter)
+
+
 def use_binary(path):
     """Makes `path` (None: what is built, or $KVORUM_BINARY) the kvorum that harness starts."""
     if path is not None:
         os.environ["KVORUM_BINARY"] = str(pathlib.Path(path).resolve())
 
 
-def machine(parent):
+def generator(path, target, who="this benchmark", missing=()):
+    """The load generator. Ends with what to install if it or something else is `missing`."""
+    program = pathlib.Path(path or ROOT / "build/release/benchmarks" / target)
+    if not program.exists():
+        missing = [*missing, str(program)]
+    if missing:
+        sys.exit(f"{who} needs {', '.join(missing)}.\n{INSTALL} {target}")
+    return program
+
+
+def cluster(size, arguments=()):
+    """Nodes of kvorum in folder(), without a proxy between them."""
+    return Cluster(size, arguments, proxied=False, parent=folder())
+
+
+def machine():
     memory = pathlib.Path("/proc/meminfo").read_text().split("MemTotal:")[1].split()[0]
     return {
         "cores": len(os.sched_getaffinity(0)),
@@ -39,7 +69,7 @@ def machine(parent):
         "memory_gib": round(int(memory) / 1048576, 1),
         "kernel": platform.release(),
         "load_average": round(os.getloadavg()[0], 1),  # what else ran
-        "fdatasync_median_ms": round(fdatasync_median(parent) * 1000, 3),
+        "fdatasync_median_ms": round(fdatasync_median() * 1000, 3),
     }
 
 
@@ -50,9 +80,9 @@ def cpu_name():
     return platform.machine()
 
 
-def fdatasync_median(parent, count=200):
+def fdatasync_median(count=200):
     """Seconds for fdatasync after 256 bytes written into space that is allocated already."""
-    path = parent / "fdatasync-probe"
+    path = folder() / "fdatasync-probe"
     times = []
     descriptor = os.open(path, os.O_CREAT | os.O_RDWR, 0o600)
     try:
@@ -89,6 +119,21 @@ def load(port, pairs, depth=64, progress=None):
         read_oks(client, in_flight + len(batch))
         count += len(batch)
     return count, time.monotonic() - before
+
+
+def fill(port, keys, size, depth=64):
+    """All keys that redis-benchmark chooses from, so that every GET finds a value."""
+    value = b"x" * size
+    return load(port, ((f"key:{i:012d}", value) for i in range(keys)), depth)
+
+
+def address(number):
+    return socket.inet_ntoa(((10 << 24) + number).to_bytes(4, "big"))
+
+
+def percentile(times, part):
+    """The smallest that is not exceeded by `part` of all."""
+    return sorted(times)[max(0, math.ceil(part * len(times)) - 1)]
 
 
 def read_oks(client, count):
@@ -153,6 +198,10 @@ def thread_times(pid):
     for thread in threads.of(pid).values():
         times[thread.name] = times.get(thread.name, 0) + thread.cpu_seconds
     return times
+
+
+def cpu_seconds(pid):
+    return sum(thread_times(pid).values())
 
 
 def thread_percents(before, after, wall):

@@ -5,6 +5,7 @@
 
 #include "command/streams/stream_common.h"
 #include "command/streams/stream_idempotence.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -29,15 +30,6 @@ struct XAddOptions {
   std::optional<uint64_t> ms;  // of an id whose second part follows from the last one
   size_t fields_at = 0;
 };
-
-std::optional<uint64_t> parse_count(std::string_view text, std::string_view negative,
-                                    ReplyWriter& reply) {
-  const std::optional<int64_t> count = parse_integer(text, reply);
-  if (!count) return std::nullopt;
-  if (*count >= 0) return static_cast<uint64_t>(*count);
-  reply.error(negative);
-  return std::nullopt;
-}
 
 // Parses `[~ | =] threshold` from `i` on, and moves `i` to the threshold.
 bool parse_threshold(Args args, size_t& i, XAddOptions& options, ReplyWriter& reply) {
@@ -109,8 +101,7 @@ std::optional<XAddOptions> parse_options(Args args, bool adds, FeatureLevel leve
       if (!parse_new_id(args[i], options, reply)) return std::nullopt;
       break;
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   if (!finish_trim(options, adds, reply)) return std::nullopt;
@@ -126,8 +117,7 @@ std::optional<XAddOptions> parse_xadd(Args args, FeatureLevel level, ReplyWriter
     return std::nullopt;
   }
   if (options->id == StreamId{}) {
-    reply.error("ERR The ID specified in XADD must be greater than 0-0");
-    return std::nullopt;
+    return refuse_call("ERR The ID specified in XADD must be greater than 0-0", reply);
   }
   return options;
 }
@@ -228,16 +218,11 @@ std::optional<SetIdOptions> parse_xsetid(Args args, ReplyWriter& reply) {
         return std::nullopt;
       }
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   if (options.max_deleted == StreamId{}) options.max_deleted.reset();
   return options;
-}
-
-bool check_xsetid(Args args, ReplyWriter& reply) {
-  return parse_xsetid(args, reply).has_value();
 }
 
 // The error if the stream cannot have these ids; empty if it can.
@@ -289,8 +274,7 @@ std::optional<StreamRange> parse_range(Args args, ReplyWriter& reply) {
   StreamRange range{*from, *to};
   for (size_t i = 4; i < args.size(); i += 2) {
     if (!is_word(args[i], "count") || i + 1 == args.size()) {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
     const std::optional<int64_t> count = parse_integer(args[i + 1], reply);
     if (!count) return std::nullopt;
@@ -412,7 +396,7 @@ constexpr CommandSpec kStreamBasicRows[] = {
      .syntax = "key last-id [ENTRIESADDED entries_added:integer] [MAXDELETEDID "
                "max_deleted_entry_id]",
      .handler = Write{xsetid},
-     .check = check_xsetid,
+     .check = parses<parse_xsetid>,
      .level = kDataTypes},
 };
 

@@ -9,16 +9,11 @@ namespace {
 
 bool parse_block(std::string_view text, StreamReadRequest& request, ReplyWriter& reply) {
   const std::optional<int64_t> timeout = parse_integer(text);
-  if (!timeout) {
-    reply.error("ERR timeout is not an integer or out of range");
-  } else if (*timeout < 0) {
-    reply.error("ERR timeout is negative");
-  } else {
-    request.block_ms = static_cast<uint64_t>(*timeout);
-    request.block = text;
-    return true;
-  }
-  return false;
+  if (!timeout) return fail_parsing("ERR timeout is not an integer or out of range", reply);
+  if (*timeout < 0) return fail_parsing("ERR timeout is negative", reply);
+  request.block_ms = static_cast<uint64_t>(*timeout);
+  request.block = text;
+  return true;
 }
 
 bool parse_claim_time(std::string_view text, StreamReadRequest& request, ReplyWriter& reply) {
@@ -77,8 +72,7 @@ bool parse_read_option(Args args, size_t& i, bool by_group, FeatureLevel level,
     request.acknowledged = true;
     return true;
   }
-  reply.error(errors::kSyntax);
-  return false;
+  return fail_parsing(errors::kSyntax, reply);
 }
 
 }  // namespace
@@ -93,13 +87,9 @@ std::optional<StreamReadRequest> parse_stream_read(Args args, bool by_group, Rep
       return std::nullopt;
     }
   }
-  if (request.keys.empty()) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (request.keys.empty()) return refuse_call(errors::kSyntax, reply);
   if (by_group && !request.group) {
-    reply.error("ERR Missing GROUP option for XREADGROUP");
-    return std::nullopt;
+    return refuse_call("ERR Missing GROUP option for XREADGROUP", reply);
   }
   return request;
 }

@@ -3,6 +3,7 @@
 #include <array>
 #include <charconv>
 
+#include "command/types/arguments.h"
 #include "command/types/geo_common.h"
 
 namespace kvorum::command {
@@ -14,8 +15,7 @@ std::optional<GeoPosition> parse_position(std::string_view longitude, std::strin
   if (!y) return std::nullopt;
   const GeoPosition position{*x, *y};
   if (is_on_map(position)) return position;
-  reply.error(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *x, *y));
-  return std::nullopt;
+  return refuse_call(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *x, *y), reply);
 }
 
 std::optional<double> parse_unit(std::string_view text, ReplyWriter& reply) {
@@ -23,8 +23,7 @@ std::optional<double> parse_unit(std::string_view text, ReplyWriter& reply) {
   if (is_word(text, "km")) return 1000;
   if (is_word(text, "ft")) return 0.3048;
   if (is_word(text, "mi")) return 1609.34;
-  reply.error("ERR unsupported unit provided. please use M, KM, FT, MI");
-  return std::nullopt;
+  return refuse_call("ERR unsupported unit provided. please use M, KM, FT, MI", reply);
 }
 
 std::optional<GeoPosition> position_of_member(SortedSet& set, std::string_view member) {
@@ -82,8 +81,7 @@ std::optional<GeoAddCall> parse_geoadd(Args args, ReplyWriter& reply) {
   }
   const Args rest = args.subspan(first);
   if (rest.empty() || rest.size() % 3 != 0 || (options.only_new && options.only_old)) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
+    return refuse_call(errors::kSyntax, reply);
   }
   for (size_t i = 0; i < rest.size(); i += 3) {
     const std::optional<GeoPosition> position = parse_position(rest[i], rest[i + 1], reply);
@@ -91,10 +89,6 @@ std::optional<GeoAddCall> parse_geoadd(Args args, ReplyWriter& reply) {
     call.elements.push_back({geo_score(*position), rest[i + 2]});
   }
   return call;
-}
-
-bool check_geoadd(Args args, ReplyWriter& reply) {
-  return parse_geoadd(args, reply).has_value();
 }
 
 void geoadd(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -146,7 +140,7 @@ constexpr CommandSpec kGeoBasicRows[] = {
      .syntax = "key [NX | XX] [CH] longitude:double latitude:double member [longitude:double "
                "latitude:double member ...]",
      .handler = Write{geoadd},
-     .check = check_geoadd,
+     .check = parses<parse_geoadd>,
      .level = kDataTypes},
     {.name = "geodist",
      .arity = -4,

@@ -4,6 +4,7 @@
 
 #include "command/real.h"
 #include "command/scan_options.h"
+#include "command/types/arguments.h"
 #include "command/types/hash_common.h"
 #include "command/types/random_count.h"
 #include "resp/growing_array.h"
@@ -118,7 +119,8 @@ void hdel(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 enum class HashPart : uint8_t { kFields, kValues, kBoth };
 
-void write_hash(Keyspace& keys, Args args, HashPart part, ReplyWriter& reply) {
+template <HashPart part>
+void write_hash(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Hash> hash = find_hash(keys, args[1], reply);
   if (!hash) return;
   if (!spend_elements(keys, hash->count(), reply)) return;
@@ -129,22 +131,6 @@ void write_hash(Keyspace& keys, Args args, HashPart part, ReplyWriter& reply) {
     if (part != HashPart::kFields) reply.bulk(found.value);
     return true;
   });
-}
-
-void hgetall(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_hash(keys, args, HashPart::kBoth, reply);
-}
-
-void hkeys(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_hash(keys, args, HashPart::kFields, reply);
-}
-
-void hvals(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_hash(keys, args, HashPart::kValues, reply);
-}
-
-bool check_hincrby(Args args, ReplyWriter& reply) {
-  return parse_integer(args[3], reply).has_value();
 }
 
 void hincrby(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -170,8 +156,7 @@ void hincrby(Keyspace& keys, Args args, ReplyWriter& reply) {
 bool check_hincrbyfloat(Args args, ReplyWriter& reply) {
   const std::optional<Real> increment = parse_real(args[3]);
   if (increment && !increment->infinite) return true;
-  reply.error(increment ? "ERR value is NaN or Infinity" : errors::kNotFloat);
-  return false;
+  return fail_parsing(increment ? "ERR value is NaN or Infinity" : errors::kNotFloat, reply);
 }
 
 void hincrbyfloat(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -374,7 +359,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Gives every field of a hash with its value",
      .syntax = "key",
      .tips = "nondeterministic_output_order",
-     .handler = Read{hgetall},
+     .handler = Read{write_hash<HashPart::kBoth>},
      .level = kDataTypes},
     {.name = "hkeys",
      .arity = 2,
@@ -386,7 +371,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Gives the names of all fields of a hash",
      .syntax = "key",
      .tips = "nondeterministic_output_order",
-     .handler = Read{hkeys},
+     .handler = Read{write_hash<HashPart::kFields>},
      .level = kDataTypes},
     {.name = "hvals",
      .arity = 2,
@@ -398,7 +383,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Gives the values of all fields of a hash",
      .syntax = "key",
      .tips = "nondeterministic_output_order",
-     .handler = Read{hvals},
+     .handler = Read{write_hash<HashPart::kValues>},
      .level = kDataTypes},
     {.name = "hincrby",
      .arity = 4,
@@ -410,7 +395,7 @@ constexpr CommandSpec kHashBasicRows[] = {
      .summary = "Adds to the integer in a field, which is 0 before it exists",
      .syntax = "key field increment",
      .handler = Write{hincrby},
-     .check = check_hincrby,
+     .check = check_integer<3>,
      .level = kDataTypes},
     {.name = "hincrbyfloat",
      .arity = 4,

@@ -6,6 +6,7 @@
 
 #include "command/handled_value.h"
 #include "command/strings/set_options.h"
+#include "command/types/arguments.h"
 #include "command/types/hash_common.h"
 
 namespace kvorum::command {
@@ -31,18 +32,13 @@ constexpr std::string_view kNoFields = "ERR Number of fields must be a positive 
 std::optional<Args> parse_fields(Args args, size_t at, size_t width, std::string_view no_fields,
                                  ReplyWriter& reply) {
   if (at + 2 >= args.size() || !is_word(args[at], "fields")) {
-    reply.error(kFieldsMissing);
-    return std::nullopt;
+    return refuse_call(kFieldsMissing, reply);
   }
   const std::optional<int64_t> count = parse_integer(args[at + 1]);
   const Args fields = args.subspan(at + 2);
-  if (!count || *count <= 0) {
-    reply.error(no_fields);
-    return std::nullopt;
-  }
+  if (!count || *count <= 0) return refuse_call(no_fields, reply);
   if (fields.size() % width != 0 || static_cast<uint64_t>(*count) != fields.size() / width) {
-    reply.error(kFieldsMismatch);
-    return std::nullopt;
+    return refuse_call(kFieldsMismatch, reply);
   }
   return fields;
 }
@@ -65,15 +61,10 @@ bool allows(DeadlineCondition condition, UnixMillis old, UnixMillis deadline) {
   return false;
 }
 
-struct FieldTime {
-  std::string_view command;
-  TimeUnit unit;
-  TimeBase base;
-};
-constexpr FieldTime kHExpireTime{"hexpire", TimeUnit::kSeconds, TimeBase::kNow};
-constexpr FieldTime kHPExpireTime{"hpexpire", TimeUnit::kMilliseconds, TimeBase::kNow};
-constexpr FieldTime kHExpireAtTime{"hexpireat", TimeUnit::kSeconds, TimeBase::kEpoch};
-constexpr FieldTime kHPExpireAtTime{"hpexpireat", TimeUnit::kMilliseconds, TimeBase::kEpoch};
+constexpr ExpireCommand kHExpireTime{"hexpire", TimeUnit::kSeconds, TimeBase::kNow};
+constexpr ExpireCommand kHPExpireTime{"hpexpire", TimeUnit::kMilliseconds, TimeBase::kNow};
+constexpr ExpireCommand kHExpireAtTime{"hexpireat", TimeUnit::kSeconds, TimeBase::kEpoch};
+constexpr ExpireCommand kHPExpireAtTime{"hpexpireat", TimeUnit::kMilliseconds, TimeBase::kEpoch};
 
 struct FieldExpiry {
   UnixMillis deadline = 0;
@@ -82,26 +73,15 @@ struct FieldExpiry {
 };
 
 // Unlike the time to live of a key, 0 is allowed.
-std::optional<UnixMillis> parse_field_deadline(std::string_view text, const FieldTime& time,
+std::optional<UnixMillis> parse_field_deadline(std::string_view text, const ExpireCommand& time,
                                                UnixMillis now, ReplyWriter& reply) {
-  const std::optional<int64_t> number = parse_integer(text, reply);
+  const auto number = parse_count(text, "ERR invalid expire time, must be >= 0", reply);
   if (!number) return std::nullopt;
-  if (*number < 0) {
-    reply.error("ERR invalid expire time, must be >= 0");
-    return std::nullopt;
-  }
-  const int64_t factor = time.unit == TimeUnit::kSeconds ? 1000 : 1;
-  const int64_t start = time.base == TimeBase::kNow ? static_cast<int64_t>(now) : 0;
-  int64_t deadline = 0;
-  if (__builtin_mul_overflow(*number, factor, &deadline) ||
-      __builtin_add_overflow(deadline, start, &deadline)) {
-    write_invalid_expire(time.command, reply);
-    return std::nullopt;
-  }
-  return static_cast<UnixMillis>(deadline);
+  const auto deadline = time.deadline_of(static_cast<int64_t>(*number), now, reply);
+  return deadline ? std::optional(static_cast<UnixMillis>(*deadline)) : std::nullopt;
 }
 
-std::optional<FieldExpiry> parse_expiry(Args args, const FieldTime& time, UnixMillis now,
+std::optional<FieldExpiry> parse_expiry(Args args, const ExpireCommand& time, UnixMillis now,
                                         ReplyWriter& reply) {
   FieldExpiry expiry;
   const std::optional<UnixMillis> deadline = parse_field_deadline(args[2], time, now, reply);
@@ -137,7 +117,8 @@ int64_t expire_field(Keyspace& keys, HashEdit& hash, std::string_view field,
   return kDone;
 }
 
-void expire_fields(Keyspace& keys, Args args, const FieldTime& time, ReplyWriter& reply) {
+template <const ExpireCommand& time>
+void hexpire(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<HashEdit> hash = open_hash(keys, args[1], reply);
   if (!hash) return;
   const std::optional<FieldExpiry> expiry = parse_expiry(args, time, keys.now(), reply);
@@ -147,11 +128,6 @@ void expire_fields(Keyspace& keys, Args args, const FieldTime& time, ReplyWriter
     reply.integer(expire_field(keys, *hash, field, *expiry));
   }
   hash->finish();
-}
-
-template <const FieldTime& time>
-void hexpire(Keyspace& keys, Args args, ReplyWriter& reply) {
-  expire_fields(keys, args, time, reply);
 }
 
 void hpersist(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -169,7 +145,8 @@ void hpersist(Keyspace& keys, Args args, ReplyWriter& reply) {
   hash->finish();
 }
 
-void write_times(Keyspace& keys, Args args, TimeUnit unit, TimeBase base, ReplyWriter& reply) {
+template <TimeUnit unit, TimeBase base>
+void write_times(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<Hash> hash = find_hash(keys, args[1], reply);
   if (!hash) return;
   const std::optional<Args> fields = parse_fields(args, 2, 1, kNoFields, reply);
@@ -185,19 +162,6 @@ void write_times(Keyspace& keys, Args args, TimeUnit unit, TimeBase base, ReplyW
     const UnixMillis seconds = base == TimeBase::kNow ? (time + 999) / 1000 : time / 1000;
     reply.integer(static_cast<int64_t>(unit == TimeUnit::kSeconds ? seconds : time));
   }
-}
-
-void httl(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kSeconds, TimeBase::kNow, reply);
-}
-void hpttl(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kMilliseconds, TimeBase::kNow, reply);
-}
-void hexpiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kSeconds, TimeBase::kEpoch, reply);
-}
-void hpexpiretime(Keyspace& keys, Args args, ReplyWriter& reply) {
-  write_times(keys, args, TimeUnit::kMilliseconds, TimeBase::kEpoch, reply);
 }
 
 // The fields begin at args[4] or later. Taking an option for a field hardly matters.
@@ -243,8 +207,7 @@ std::optional<FieldOptions> parse_field_options(Args args, size_t first, SetDial
   const std::optional<SetOptions> set =
       parse_set_options(args.first(options.fields_at), first, dialect);
   if (!set || set->get || set->condition != SetCondition::kAlways) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
+    return refuse_call(errors::kSyntax, reply);
   }
   options.set = *set;
   if (!set->has_time) return options;
@@ -422,11 +385,14 @@ constexpr CommandSpec kHashExpiryRows[] = {
                "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields:integer field "
                "[field ...]",
                hexpire<kHPExpireAtTime>),
-    time_row("httl", "Gives the seconds until fields of a hash expire", httl),
-    time_row("hpttl", "Gives the milliseconds until fields of a hash expire", hpttl),
-    time_row("hexpiretime", "Gives the Unix time in seconds at which fields expire", hexpiretime),
+    time_row("httl", "Gives the seconds until fields of a hash expire",
+             write_times<TimeUnit::kSeconds, TimeBase::kNow>),
+    time_row("hpttl", "Gives the milliseconds until fields of a hash expire",
+             write_times<TimeUnit::kMilliseconds, TimeBase::kNow>),
+    time_row("hexpiretime", "Gives the Unix time in seconds at which fields expire",
+             write_times<TimeUnit::kSeconds, TimeBase::kEpoch>),
     time_row("hpexpiretime", "Gives the Unix time in milliseconds at which fields expire",
-             hpexpiretime),
+             write_times<TimeUnit::kMilliseconds, TimeBase::kEpoch>),
     {.name = "hpersist",
      .arity = -5,
      .flags = kFlagWrite | kFlagFast,

@@ -5,6 +5,7 @@
 #include <limits>
 #include <vector>
 
+#include "command/types/arguments.h"
 #include "command/types/list_common.h"
 
 namespace kvorum::command {
@@ -126,8 +127,7 @@ std::optional<ListSearch> parse_search(Args args, ReplyWriter& reply) {
       if (!most) return std::nullopt;
       search.elements_max = *most;
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   return search;
@@ -184,8 +184,7 @@ std::optional<HandledValue> searched_list(Args args) {
 
 bool check_linsert(Args args, ReplyWriter& reply) {
   if (is_word(args[2], "before") || is_word(args[2], "after")) return true;
-  reply.error(errors::kSyntax);
-  return false;
+  return fail_parsing(errors::kSyntax, reply);
 }
 
 // As in Redis, the pivot is the first element that equals it.
@@ -207,10 +206,6 @@ void linsert(Keyspace& keys, Args args, ReplyWriter& reply) {
   reply.integer(static_cast<int64_t>(list->count()));
 }
 
-bool check_lrem(Args args, ReplyWriter& reply) {
-  return parse_integer(args[2], reply).has_value();
-}
-
 void lrem(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::optional<int64_t> count = parse_integer(args[2], reply);
   if (!count) return;
@@ -224,10 +219,6 @@ void lrem(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!change.allowed(reply)) return;
   list->finish();
   reply.integer(static_cast<int64_t>(removed));
-}
-
-bool check_ltrim(Args args, ReplyWriter& reply) {
-  return parse_list_range(args, reply).has_value();
 }
 
 // As in Redis, there is an event even if nothing is removed.
@@ -331,7 +322,7 @@ constexpr CommandSpec kListPositionsRows[] = {
      .summary = "Removes elements that equal a value",
      .syntax = "key count element",
      .handler = Write{lrem, searched_list},
-     .check = check_lrem,
+     .check = check_integer<2>,
      .level = kDataTypes},
     {.name = "ltrim",
      .arity = 4,
@@ -344,7 +335,7 @@ constexpr CommandSpec kListPositionsRows[] = {
      .summary = "Removes all elements outside of a range of positions",
      .syntax = "key start stop:integer",
      .handler = Write{ltrim},
-     .check = check_ltrim,
+     .check = parses<parse_list_range>,
      .level = kDataTypes},
 };
 

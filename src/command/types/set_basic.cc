@@ -2,17 +2,22 @@
 #include <limits>
 
 #include "command/batch.h"
+#include "command/families.h"
 #include "command/handled_value.h"
 #include "command/scan_options.h"
+#include "command/types/arguments.h"
 #include "command/types/random_count.h"
-#include "command/types/set_common.h"
 #include "resp/growing_array.h"
 #include "state/collection/bulk_change.h"
+#include "state/collection/set.h"
 
 namespace kvorum::command {
 
 using storage::Record;
 
+namespace {
+
+// The set at a key, which is empty if there is no such key. nullopt: an error reply was written.
 std::optional<Elements> find_set(Keyspace& keys, std::string_view key, ReplyWriter& reply) {
   const std::optional<Record> record = keys.find_stored(key);
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
@@ -25,8 +30,6 @@ std::optional<SetEdit> open_set(Keyspace& keys, std::string_view key, ReplyWrite
   if (!check_type(record, ValueType::kSet, reply)) return std::nullopt;
   return std::optional<SetEdit>(std::in_place, keys, key, record);
 }
-
-namespace {
 
 void sadd(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<SetEdit> set = open_set(keys, args[1], reply);
@@ -91,28 +94,11 @@ void smembers(Keyspace& keys, Args args, ReplyWriter& reply) {
   });
 }
 
-// nullopt: an error reply was written.
-std::optional<uint64_t> parse_spop(Args args, ReplyWriter& reply) {
-  if (args.size() > 3) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  if (args.size() == 2) return 1;
-  const std::optional<int64_t> count = parse_integer(args[2]);
-  if (count && *count >= 0) return static_cast<uint64_t>(*count);
-  reply.error("ERR value is out of range, must be positive");
-  return std::nullopt;
-}
-
-bool check_spop(Args args, ReplyWriter& reply) {
-  return parse_spop(args, reply).has_value();
-}
-
 // What a member adds to a reply besides its bytes.
 constexpr uint64_t kMemberReplyBytes = 16;
 
 void spop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<uint64_t> count = parse_spop(args, reply);
+  const std::optional<uint64_t> count = parse_popped(args, reply);
   if (!count) return;
   std::optional<SetEdit> set = open_set(keys, args[1], reply);
   if (!set) return;
@@ -128,12 +114,6 @@ void spop(Keyspace& keys, Args args, ReplyWriter& reply) {
   }
   set->pop(chosen, [&reply](std::string_view member) { reply.bulk(member); });
   set->finish();
-}
-
-std::optional<HandledValue> handled_by_spop(Args args) {
-  if (args.size() != 3) return std::nullopt;
-  const int64_t count = std::max<int64_t>(0, parse_integer(args[2]).value_or(0));
-  return HandledValue{.key = args[1], .elements_max = static_cast<uint64_t>(count)};
 }
 
 // Judged by one member.
@@ -155,12 +135,7 @@ uint64_t returned_by_spop(Keyspace& keys, Args args) {
 std::optional<int64_t> parse_srandmember(Args args, ReplyWriter& reply) {
   if (args.size() == 2) return 1;
   if (args.size() == 3) return parse_random_count(args[2], reply);
-  reply.error(errors::kSyntax);
-  return std::nullopt;
-}
-
-bool check_srandmember(Args args, ReplyWriter& reply) {
-  return parse_srandmember(args, reply).has_value();
+  return refuse_call(errors::kSyntax, reply);
 }
 
 void srandmember(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -298,8 +273,8 @@ constexpr CommandSpec kSetBasicRows[] = {
      .summary = "Removes random members from a set and returns them",
      .syntax = "key [count]",
      .tips = "nondeterministic_output",
-     .handler = Write{.run = spop, .handles = handled_by_spop, .returns = returned_by_spop},
-     .check = check_spop,
+     .handler = Write{.run = spop, .handles = handled_by_counted_pop, .returns = returned_by_spop},
+     .check = parses<parse_popped>,
      .level = kDataTypes},
     {.name = "srandmember",
      .arity = -2,
@@ -312,7 +287,7 @@ constexpr CommandSpec kSetBasicRows[] = {
      .syntax = "key [count]",
      .tips = "nondeterministic_output",
      .handler = Read{srandmember},
-     .check = check_srandmember,
+     .check = parses<parse_srandmember>,
      .level = kDataTypes},
     {.name = "sscan",
      .arity = -3,
