@@ -115,21 +115,24 @@ void BatchBuilder::name_caller(std::string_view caller) {
   writer.string(caller);
 }
 
+ByteWriter BatchBuilder::begin_item(uint8_t kind) {
+  ++items_;
+  ByteWriter(body_).u8(kind);
+  return ByteWriter(body_);
+}
+
 void BatchBuilder::add(Args args) {
   changes_users_ |= !args.empty() && args[0] == "users";
-  ByteWriter writer(body_);
-  writer.u8(kKindCommand);
+  ByteWriter writer = begin_item(kKindCommand);
   write_args(writer, args);
   has_marker_ |= std::ranges::any_of(args, is_qualified);
-  ++items_;
 }
 
 void BatchBuilder::add_transaction(std::span<const Watched> watches,
                                    std::span<const std::vector<std::string>> commands) {
-  ByteWriter writer(body_);
   const bool has_since =
       std::ranges::any_of(watches, [](const Watched& each) { return each.since.has_value(); });
-  writer.u8(has_since ? kKindTransactionSince : kKindTransaction);
+  ByteWriter writer = begin_item(has_since ? kKindTransactionSince : kKindTransaction);
   writer.varint(watches.size());
   for (const Watched& watched : watches) {
     has_marker_ |= is_qualified(watched.key);
@@ -143,46 +146,34 @@ void BatchBuilder::add_transaction(std::span<const Watched> watches,
     write_args(writer, args);
     has_marker_ |= std::ranges::any_of(args, is_qualified);
   }
-  ++items_;
 }
 
 void BatchBuilder::add_expire_due(uint64_t most) {
-  ByteWriter writer(body_);
-  writer.u8(kKindExpireDue);
-  writer.varint(most);
-  ++items_;
+  begin_item(kKindExpireDue).varint(most);
 }
 
 void BatchBuilder::add_check(std::string_view from, uint64_t bytes_max) {
-  ByteWriter writer(body_);
-  writer.u8(kKindCheck);
+  ByteWriter writer = begin_item(kKindCheck);
   writer.string(from);
   writer.varint(bytes_max);
-  ++items_;
 }
 
 void BatchBuilder::add_history_policy(uint64_t max_bytes, uint64_t max_age_ms) {
-  ByteWriter writer(body_);
-  writer.u8(kKindHistoryPolicy);
+  ByteWriter writer = begin_item(kKindHistoryPolicy);
   writer.varint(max_bytes);
   writer.varint(max_age_ms);
-  ++items_;
 }
 
 void BatchBuilder::add_grace(std::string_view prefix, uint32_t milliseconds) {
-  ByteWriter writer(body_);
-  writer.u8(kKindGrace);
+  ByteWriter writer = begin_item(kKindGrace);
   writer.string(prefix);
   writer.varint(milliseconds);
-  ++items_;
 }
 
 void BatchBuilder::add_space_budget(uint64_t limit, uint64_t spare) {
-  ByteWriter writer(body_);
-  writer.u8(kKindSpaceBudget);
+  ByteWriter writer = begin_item(kKindSpaceBudget);
   writer.varint(limit);
   writer.varint(spare);
-  ++items_;
 }
 
 std::optional<BatchCheck> check_of(std::string_view data) {
@@ -289,37 +280,26 @@ bool BatchReader::next(BatchItem& item) {
       break;
     case kKindExpireDue:
       item.emplace<BatchExpireDue>().most = reader_.varint();
-      ok_ = reader_.ok();
       break;
     case kKindNothing:
       item.emplace<BatchNothing>();
-      ok_ = reader_.ok();
       break;
-    case kKindCheck: {
-      auto& check = item.emplace<BatchCheck>();
-      check.from = reader_.string();
-      check.bytes_max = reader_.varint();
-      ok_ = reader_.ok();
+    case kKindCheck:
+      item = BatchCheck{reader_.string(), reader_.varint()};
       break;
-    }
-    case kKindHistoryPolicy: {
-      auto& policy = item.emplace<BatchHistoryPolicy>();
-      policy.max_bytes = reader_.varint();
-      policy.max_age_ms = reader_.varint();
-      ok_ = reader_.ok();
+    case kKindHistoryPolicy:
+      item = BatchHistoryPolicy{reader_.varint(), reader_.varint()};
       break;
-    }
     case kKindGrace:
       item = BatchGrace{reader_.string(), static_cast<uint32_t>(reader_.varint())};
-      ok_ = reader_.ok();
       break;
     case kKindSpaceBudget:
       item = BatchSpaceBudget{reader_.varint(), reader_.varint()};
-      ok_ = reader_.ok();
       break;
     default:
       ok_ = false;
   }
+  ok_ &= reader_.ok();
   return ok_;
 }
 

@@ -125,6 +125,8 @@ class BatchBuilder {
   std::string take();
 
  private:
+  ByteWriter begin_item(uint8_t kind);
+
   uint64_t value_bytes_max_;
   WorkLimits work_limits_;
   std::optional<uint64_t> users_version_;
