@@ -60,6 +60,19 @@ std::optional<double> parse_plain_decimal(std::string_view text) {
   return whole ? std::optional(value) : std::nullopt;
 }
 
+// `convert` is strtod or strtold.
+template <class Number>
+std::optional<Number> parse_with(Number (*convert)(const char*, char**), std::string_view text) {
+  if (text.empty() || std::isspace(static_cast<unsigned char>(text[0])) != 0) return std::nullopt;
+  const std::string terminated(text);
+  char* end = nullptr;
+  errno = 0;
+  const Number value = convert(terminated.c_str(), &end);
+  if (end != terminated.c_str() + terminated.size() || std::isnan(value)) return std::nullopt;
+  if (errno == ERANGE && (std::isinf(value) || value == 0)) return std::nullopt;
+  return value;
+}
+
 }  // namespace
 
 std::optional<uint32_t> parse_database(Keyspace& keys, std::string_view text,
@@ -67,29 +80,18 @@ std::optional<uint32_t> parse_database(Keyspace& keys, std::string_view text,
   const std::optional<int32_t> number = parse_int(text, reply);
   if (!number) return std::nullopt;
   const auto database = static_cast<uint32_t>(*number);
-  if (database >= keys.work_limits().databases) {
-    reply.error(errors::kNoDatabase);
-    return std::nullopt;
-  }
+  if (database >= keys.work_limits().databases) return refuse_call(errors::kNoDatabase, reply);
   if (keys.keys().databases().awaits_repair(database)) {
-    reply.error(errors::kDatabaseInRepair);
-    return std::nullopt;
+    return refuse_call(errors::kDatabaseInRepair, reply);
   }
   return database;
 }
 
 std::optional<double> parse_double(std::string_view text) {
-  if (text.empty() || std::isspace(static_cast<unsigned char>(text[0])) != 0) return std::nullopt;
   // These two round as strtod does, and are much faster.
   if (const std::optional<int64_t> whole = parse_integer(text)) return static_cast<double>(*whole);
   if (const std::optional<double> plain = parse_plain_decimal(text)) return plain;
-  const std::string terminated(text);
-  char* end = nullptr;
-  errno = 0;
-  const double value = std::strtod(terminated.c_str(), &end);
-  if (end != terminated.c_str() + terminated.size() || std::isnan(value)) return std::nullopt;
-  if (errno == ERANGE && (std::isinf(value) || value == 0)) return std::nullopt;
-  return value;
+  return parse_with(std::strtod, text);
 }
 
 std::optional<double> parse_double(std::string_view text, resp::ReplyWriter& reply,
@@ -101,15 +103,7 @@ std::optional<double> parse_double(std::string_view text, resp::ReplyWriter& rep
 
 std::optional<long double> parse_long_double(std::string_view text) {
   constexpr size_t kLongest = 5120;
-  if (text.empty() || text.size() >= kLongest) return std::nullopt;
-  if (std::isspace(static_cast<unsigned char>(text[0])) != 0) return std::nullopt;
-  const std::string terminated(text);
-  char* end = nullptr;
-  errno = 0;
-  const long double value = std::strtold(terminated.c_str(), &end);
-  if (end != terminated.c_str() + terminated.size() || std::isnan(value)) return std::nullopt;
-  if (errno == ERANGE && (std::isinf(value) || value == 0)) return std::nullopt;
-  return value;
+  return text.size() < kLongest ? parse_with(std::strtold, text) : std::nullopt;
 }
 
 std::string format_long_double(long double value) {
@@ -138,10 +132,7 @@ std::optional<std::chrono::milliseconds> parse_timeout(std::string_view text,
                         : "ERR timeout is not a float or out of range");
     return std::nullopt;
   }
-  if (*seconds < 0) {
-    reply.error("ERR timeout is negative");
-    return std::nullopt;
-  }
+  if (*seconds < 0) return refuse_call("ERR timeout is negative", reply);
   return std::chrono::milliseconds(static_cast<int64_t>(milliseconds));
 }
 

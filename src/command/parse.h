@@ -28,6 +28,16 @@ inline constexpr std::string_view kTooLong =
     "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 }  // namespace errors
 
+// For parsers: these write the error, and return nullopt or false.
+inline std::nullopt_t refuse_call(std::string_view error, resp::ReplyWriter& reply) {
+  reply.error(error);
+  return std::nullopt;
+}
+inline bool fail_parsing(std::string_view error, resp::ReplyWriter& reply) {
+  reply.error(error);
+  return false;
+}
+
 // Ignores the case of `text`. `word` is lower-case ASCII.
 bool is_word(std::string_view text, std::string_view word);
 

@@ -35,10 +35,7 @@ std::optional<ScanOptions> parse_scan_options(const Keyspace& keys, Args args, s
     if (has_value && is_word(args[i], "count")) {
       const std::optional<int64_t> count = parse_integer(args[++i], reply);
       if (!count) return std::nullopt;
-      if (*count < 1) {
-        reply.error(errors::kSyntax);
-        return std::nullopt;
-      }
+      if (*count < 1) return refuse_call(errors::kSyntax, reply);
       options.count = std::min(static_cast<uint64_t>(*count), keys.size_limits().scanned_max);
     } else if (has_value && is_word(args[i], "match")) {
       options.pattern.emplace(args[++i]);
@@ -47,8 +44,7 @@ std::optional<ScanOptions> parse_scan_options(const Keyspace& keys, Args args, s
     } else if (omits_values(keys, what, args[i])) {
       options.no_values = true;
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
   return options;

@@ -23,16 +23,6 @@ bool check_integer(Args args, ReplyWriter& reply) {
   return parse_integer(args[kAt], reply).has_value();
 }
 
-// For parsers: these write the error, and return nullopt or false.
-inline std::nullopt_t refuse_call(std::string_view error, ReplyWriter& reply) {
-  reply.error(error);
-  return std::nullopt;
-}
-inline bool fail_parsing(std::string_view error, ReplyWriter& reply) {
-  reply.error(error);
-  return false;
-}
-
 // An integer of at least `least`. Otherwise writes `error` and returns nullopt.
 inline std::optional<uint64_t> parse_at_least(std::string_view text, int64_t least,
                                               std::string_view error, ReplyWriter& reply) {
