@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "state/cache/cache_rules.h"
 #include "state/collection/stored.h"
 #include "state/keyspace.h"
 
@@ -15,19 +16,6 @@ constexpr size_t kPasswordHistoryMax = 32;
 
 std::string shared_password_row() {
   return std::string(kAfterBodies).append("W");
-}
-
-void write_hashes(ByteWriter& writer, const PasswordHashes& hashes) {
-  writer.varint(hashes.size());
-  for (const std::string& hash : hashes) writer.string(hash);
-}
-
-PasswordHashes read_hashes(ByteReader& reader) {
-  PasswordHashes hashes;
-  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
-    hashes.emplace_back(reader.string());
-  }
-  return hashes;
 }
 
 bool are_hashes(const PasswordHashes& hashes) {
@@ -53,16 +41,16 @@ std::string encode(const PasswordReport& report) {
   writer.varint(report.run);
   writer.varint(report.joins ? 1 : 0);
   writer.string(report.started);
-  write_hashes(writer, report.option);
-  if (report.wanted) write_hashes(writer, *report.wanted);
+  write_strings(writer, report.option);
+  if (report.wanted) write_strings(writer, *report.wanted);
   return bytes;
 }
 
 std::optional<PasswordReport> decode_password_report(std::string_view bytes) {
   ByteReader reader(bytes);
   PasswordReport report{reader.varint(), reader.varint(), reader.varint() != 0,
-                        std::string(reader.string()), read_hashes(reader)};
-  if (reader.ok() && !reader.done()) report.wanted = read_hashes(reader);
+                        std::string(reader.string()), read_strings(reader)};
+  if (reader.ok() && !reader.done()) report.wanted = read_strings(reader);
   const bool valid = reader.ok() && reader.done() && report.run != 0 && are_hashes(report.option) &&
                      (!report.wanted || are_hashes(*report.wanted));
   return valid ? std::optional(std::move(report)) : std::nullopt;
@@ -73,9 +61,9 @@ SharedPassword SharedPassword::read(storage::View& view) {
   const std::optional<std::string_view> stored = view.element(shared_password_row());
   if (!stored) return password;
   ByteReader reader(*stored);
-  password.hashes_ = read_hashes(reader);
+  password.hashes_ = read_strings(reader);
   password.changes_ = reader.varint();
-  password.history_ = read_hashes(reader);
+  password.history_ = read_strings(reader);
   password.set_at_ = reader.varint();
   password.of_single_node_ = reader.varint() != 0;
   while (reader.ok() && !reader.done()) {
@@ -88,9 +76,9 @@ SharedPassword SharedPassword::read(storage::View& view) {
 void SharedPassword::write(Keyspace& keys) const {
   std::string bytes;
   ByteWriter writer(bytes);
-  write_hashes(writer, hashes_);
+  write_strings(writer, hashes_);
   writer.varint(changes_);
-  write_hashes(writer, history_);
+  write_strings(writer, history_);
   writer.varint(set_at_);
   writer.varint(of_single_node_ ? 1 : 0);
   for (const auto& [node, start] : starts_) {

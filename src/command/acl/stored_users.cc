@@ -74,7 +74,7 @@ User default_user(const StoredUsers& users) {
 void store_password(Keyspace& keys, const SharedPassword& password, const StoredUsers& users) {
   const bool changed = SharedPassword::read(keys.view()).hashes() != password.hashes();
   password.write(keys);
-  if (changed) count_change_of_password(keys);
+  if (changed) raise_users_version(keys);
   if (!changed || keys.audit() == nullptr) return;
   User user = default_user(users);
   user.password_hashes.clear();

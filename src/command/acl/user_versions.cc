@@ -45,12 +45,6 @@ void put_versions(Keyspace& keys, std::string_view name, const UserVersions& ver
   keys.put_element(versions_row(name), value);
 }
 
-uint64_t raise_users_version(Keyspace& keys) {
-  const uint64_t version = users_version(keys.view()) + 1;
-  keys.put_element(kUsersVersionRow, NumberBytes::varint(version));
-  return version;
-}
-
 std::string rules_without_logins(std::string_view stored) {
   return encode({.selectors = decode_user(stored).selectors});
 }
@@ -128,8 +122,10 @@ void count_change_of_users(Keyspace& keys, const StoredUsers& before, const Stor
   }
 }
 
-void count_change_of_password(Keyspace& keys) {
-  raise_users_version(keys);
+uint64_t raise_users_version(Keyspace& keys) {
+  const uint64_t version = users_version(keys.view()) + 1;
+  keys.put_element(kUsersVersionRow, NumberBytes::varint(version));
+  return version;
 }
 
 SecondCheck check_again(Keyspace& keys, const CommandTable& table, const BatchReader& batch,

@@ -28,7 +28,8 @@ uint64_t users_version(storage::View& view);
 // were stored.
 void count_change_of_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& after,
                            bool are_configured);
-void count_change_of_password(Keyspace& keys);  // see shared_password.h
+// Call this for each change of the shared password. Returns the new version.
+uint64_t raise_users_version(Keyspace& keys);
 
 struct SecondCheck {
   std::string refusal = {};  // an error reply; empty if the item may run

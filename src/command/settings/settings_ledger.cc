@@ -82,7 +82,7 @@ std::string SettingsReport::encode() const {
   writer.varint(imposes_users ? 1 : 0);
   writer.varint(static_cast<uint64_t>(source));
   write_settings(writer, options);
-  write_prefixes(writer, registry_prefixes);
+  write_strings(writer, registry_prefixes);
   writer.varint(saves);
   write_settings(writer, saved);
   write_settings(writer, rewritten);
@@ -95,7 +95,7 @@ std::optional<SettingsReport> SettingsReport::decode(std::string_view bytes) {
   SettingsReport report{reader.varint(), reader.varint(), reader.varint() != 0,
                         reader.varint() != 0, static_cast<UserSource>(reader.varint())};
   if (!read_settings_into(reader, report.options)) return std::nullopt;
-  report.registry_prefixes = read_prefixes(reader);
+  report.registry_prefixes = read_strings(reader);
   report.saves = reader.varint();
   const bool valid = read_settings_into(reader, report.saved) &&
                      read_settings_into(reader, report.rewritten) &&
@@ -119,8 +119,8 @@ SettingsLedger SettingsLedger::read(storage::View& view) {
 SettingsLedger SettingsLedger::decode(std::string_view bytes) {
   SettingsLedger ledger;
   ByteReader reader(bytes);
-  for (std::string& name : read_prefixes(reader)) ledger.by_option_.insert(std::move(name));
-  for (std::string& name : read_prefixes(reader)) ledger.shared_.insert(std::move(name));
+  for (std::string& name : read_strings(reader)) ledger.by_option_.insert(std::move(name));
+  for (std::string& name : read_strings(reader)) ledger.shared_.insert(std::move(name));
   while (reader.ok() && !reader.done()) {
     Member& member = ledger.members_[reader.varint()];
     member.run = reader.varint();
@@ -135,7 +135,7 @@ SettingsLedger SettingsLedger::decode(std::string_view bytes) {
       digests.resize(std::min<uint64_t>(reader.varint(), kHadVersionsMax));
       for (uint64_t& digest : digests) digest = reader.varint();
     }
-    member.registry_prefixes = read_prefixes(reader);
+    member.registry_prefixes = read_strings(reader);
   }
   return ledger;
 }
@@ -143,8 +143,8 @@ SettingsLedger SettingsLedger::decode(std::string_view bytes) {
 std::string SettingsLedger::encode() const {
   std::string bytes;
   ByteWriter writer(bytes);
-  write_prefixes(writer, {by_option_.begin(), by_option_.end()});
-  write_prefixes(writer, {shared_.begin(), shared_.end()});
+  write_strings(writer, {by_option_.begin(), by_option_.end()});
+  write_strings(writer, {shared_.begin(), shared_.end()});
   for (const auto& [node, member] : members_) {
     writer.varint(node);
     writer.varint(member.run);
@@ -161,7 +161,7 @@ std::string SettingsLedger::encode() const {
       writer.varint(digests.size());
       for (const uint64_t digest : digests) writer.varint(digest);
     }
-    write_prefixes(writer, member.registry_prefixes);
+    write_strings(writer, member.registry_prefixes);
   }
   return bytes;
 }

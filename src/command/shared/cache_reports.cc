@@ -12,13 +12,13 @@ namespace {
 void write_cache_start(ByteWriter& writer, const CacheStart& start) {
   start.options.write(writer);
   writer.u8(start.confirmed ? 1 : 0);
-  write_prefixes(writer, start.registry_prefixes);
+  write_strings(writer, start.registry_prefixes);
 }
 
 std::optional<CacheStart> read_cache_start(ByteReader& reader) {
   std::optional<CacheOptions> options = CacheOptions::read(reader);
   if (!options) return std::nullopt;
-  return CacheStart{*std::move(options), reader.u8() != 0, read_prefixes(reader)};
+  return CacheStart{*std::move(options), reader.u8() != 0, read_strings(reader)};
 }
 
 // Calls `visit` with a pointer to each member of CacheOptions.

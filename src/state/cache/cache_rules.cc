@@ -67,17 +67,17 @@ std::optional<CacheOptions> CacheOptions::read(ByteReader& reader) {
   return options;
 }
 
-void write_prefixes(ByteWriter& writer, const std::vector<std::string>& prefixes) {
-  writer.varint(prefixes.size());
-  for (const std::string& prefix : prefixes) writer.string(prefix);
+void write_strings(ByteWriter& writer, const std::vector<std::string>& strings) {
+  writer.varint(strings.size());
+  for (const std::string& each : strings) writer.string(each);
 }
 
-std::vector<std::string> read_prefixes(ByteReader& reader) {
-  std::vector<std::string> prefixes;
+std::vector<std::string> read_strings(ByteReader& reader) {
+  std::vector<std::string> strings;
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
-    prefixes.emplace_back(reader.string());
+    strings.emplace_back(reader.string());
   }
-  return prefixes;
+  return strings;
 }
 
 std::string CacheRules::row() {
@@ -92,7 +92,7 @@ std::optional<CacheRules> CacheRules::read(storage::View& view) {
   std::optional<CacheOptions> options = CacheOptions::read(reader);
   CHECK(options.has_value(), "the rules of the caches are damaged");
   return CacheRules{*std::move(options), reader.u8() != 0, read_event_id(reader),
-                    read_prefixes(reader)};
+                    read_strings(reader)};
 }
 
 std::string CacheRules::encode() const {
@@ -101,7 +101,7 @@ std::string CacheRules::encode() const {
   options.write(writer);
   writer.u8(held_back ? 1 : 0);
   write_event_id(writer, changed_at);
-  write_prefixes(writer, registry_prefixes);
+  write_strings(writer, registry_prefixes);
   return encoded;
 }
 

@@ -28,8 +28,8 @@ struct CacheOptions {
   bool operator==(const CacheOptions&) const = default;
 };
 
-void write_prefixes(ByteWriter& writer, const std::vector<std::string>& prefixes);
-std::vector<std::string> read_prefixes(ByteReader& reader);
+void write_strings(ByteWriter& writer, const std::vector<std::string>& strings);
+std::vector<std::string> read_strings(ByteReader& reader);
 
 //   kAfterBodies "E" -> options held_back:u8 changed_at:id count:varint prefix:bytes*
 struct CacheRules {
