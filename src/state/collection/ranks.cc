@@ -20,21 +20,7 @@ uint64_t read_elements(std::string_view value) {
 }
 
 // Scripts pay the same for a rank, whether or not the rows are in memory.
-class FlatCharge {
- public:
-  explicit FlatCharge(RowReads& reads) : reads_(reads), before_(reads) {}
-  ~FlatCharge() {
-    constexpr uint64_t kLookups = 4;
-    reads_ = before_;
-    reads_.lookups += kLookups;
-  }
-  FlatCharge(const FlatCharge&) = delete;
-  FlatCharge& operator=(const FlatCharge&) = delete;
-
- private:
-  RowReads& reads_;
-  const RowReads before_;
-};
+constexpr uint64_t kLookupsPerRank = 4;
 
 }  // namespace
 
@@ -172,9 +158,10 @@ uint64_t Ranks::before(std::string_view key) {
 }
 
 uint64_t Ranks::between(std::string_view start, std::string_view end) {
-  std::optional<FlatCharge> charge;
+  std::optional<UnpaidReads> unpaid;
   if (table_.elements_of == nullptr) {
-    charge.emplace(body_.reads());
+    body_.reads().lookups += kLookupsPerRank;
+    unpaid.emplace(body_.keys());
     if (const auto counted = body_.count_in_memory(table_.rows, start, end)) return *counted;
   }
   const uint64_t elements = before_by_groups(end);
@@ -183,7 +170,8 @@ uint64_t Ranks::between(std::string_view start, std::string_view end) {
 
 std::optional<Ranks::Position> Ranks::at(uint64_t index) {
   if (table_.elements_of != nullptr) return at_by_groups(index);
-  const FlatCharge charge(body_.reads());
+  body_.reads().lookups += kLookupsPerRank;
+  const UnpaidReads unpaid(body_.keys());
   std::optional<std::string> row = body_.key_after_in_memory(table_.rows, {}, index);
   return row ? Position{*std::move(row), 0} : at_by_groups(index);
 }

@@ -76,7 +76,7 @@ Ranks SortedSet::ranks() {
 void SortedSet::expect_changes(std::span<const std::string_view> members,
                                std::span<const std::optional<double>> scores) {
   Body& body = elements_.body();
-  const RowReads reads = body.reads();
+  const UnpaidReads unpaid(body.keys());
   expect(members);
   for (const bool old : {false, true}) {
     ExpectedRows rows;
@@ -86,7 +86,6 @@ void SortedSet::expect_changes(std::span<const std::string_view> members,
     }
     rows.fetch(elements_.keys());
   }
-  body.reads() = reads;
 }
 
 std::optional<double> SortedSet::find(std::string_view member) {
