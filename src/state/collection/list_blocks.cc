@@ -16,9 +16,7 @@ constexpr char kBlockGroups = 'g';
 constexpr char kUpperBlockGroups = 'h';
 
 std::string key_of_label(uint64_t label) {
-  std::string key;
-  ByteWriter(key).u64_be(label);
-  return key;
+  return std::string(NumberBytes::u64_be(label));
 }
 
 uint64_t elements_of_block(std::string_view value) {

@@ -1,24 +1,10 @@
 #include "state/collection/packed.h"
 
-#include <cstring>
-
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/joined.h"
 
 namespace kvorum::command {
-namespace {
-
-constexpr size_t kLengthBytesMax = 10;
-
-// Writes a varint and returns its size.
-size_t encode_length(uint64_t length, char* out) {
-  size_t size = 0;
-  for (; length >= 0x80; length >>= 7) out[size++] = static_cast<char>(length | 0x80);
-  out[size++] = static_cast<char>(length);
-  return size;
-}
-
-}  // namespace
 
 std::string_view PackedReader::next_long() {
   uint64_t length = 0;
@@ -36,8 +22,7 @@ std::string_view PackedReader::next_long() {
 }
 
 size_t packed_bytes(std::string_view text) {
-  char length[kLengthBytesMax];
-  return encode_length(text.size(), length) + text.size();
+  return NumberBytes::varint(text.size()).size() + text.size();
 }
 
 void append_packed(std::string& packed, std::string_view text) {
@@ -45,13 +30,11 @@ void append_packed(std::string& packed, std::string_view text) {
 }
 
 void replace_packed(std::string& packed, size_t begin, size_t end, std::string_view text) {
-  char length[kLengthBytesMax];
-  const size_t length_bytes = encode_length(text.size(), length);
-  const size_t size = length_bytes + text.size();
+  const NumberBytes length = NumberBytes::varint(text.size());
   // One move of what follows, then two copies into place.
-  packed.replace(begin, end - begin, size, '\0');
-  std::memcpy(packed.data() + begin, length, length_bytes);
-  text.copy(packed.data() + begin + length_bytes, text.size());
+  packed.replace(begin, end - begin, length.size() + text.size(), '\0');
+  std::string_view(length).copy(packed.data() + begin, length.size());
+  text.copy(packed.data() + begin + length.size(), text.size());
 }
 
 }  // namespace kvorum::command

@@ -22,21 +22,13 @@ constexpr uint64_t kRowBytes = 16;
 constexpr uint64_t kBytesPerPlace = 6;
 
 // The order of members has nothing to do with their sizes, so the first ones are as good as any.
-uint64_t set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
+// In a sorted set, each element has a score, and is also a row in the order of scores.
+uint64_t set_rows(Keyspace& keys, std::string_view stored, uint64_t samples, bool is_sorted) {
   Elements set(keys, stored);
   SizeSample sample(samples);
-  set.for_each([&sample](std::string_view member, std::string_view) {
-    return sample.add(kRowBytes + kBytesPerPlace + member.size());
-  });
-  return sample.scaled_to(set.count());
-}
-
-// Each element is also a row in the order of scores.
-uint64_t sorted_set_rows(Keyspace& keys, std::string_view stored, uint64_t samples) {
-  Elements set(keys, stored);
-  SizeSample sample(samples);
-  set.for_each([&sample](std::string_view member, std::string_view) {
-    return sample.add(kBytesPerPlace + 2 * (kRowBytes + kScoreBytes + member.size()));
+  set.for_each([&](std::string_view member, std::string_view) {
+    const uint64_t row = kRowBytes + member.size();
+    return sample.add(kBytesPerPlace + (is_sorted ? 2 * (row + kScoreBytes) : row));
   });
   return sample.scaled_to(set.count());
 }
@@ -121,9 +113,8 @@ uint64_t estimate_element_rows(Keyspace& keys, const storage::Record& record, ui
     case ValueType::kList:
       return list_rows(keys, record.value, samples);
     case ValueType::kSet:
-      return set_rows(keys, record.value, samples);
     case ValueType::kZset:
-      return sorted_set_rows(keys, record.value, samples);
+      return set_rows(keys, record.value, samples, type == ValueType::kZset);
     case ValueType::kHash:
       return hash_rows(keys, record.value, samples);
     case ValueType::kStream:

@@ -34,9 +34,7 @@ double score_of(std::string_view sort_key) {
 }
 
 std::string sort_key_after(double score) {
-  std::string key;
-  ByteWriter(key).u64_be(order_of(score) + 1);
-  return key;
+  return std::string(NumberBytes::u64_be(order_of(score) + 1));
 }
 
 }  // namespace kvorum::command

@@ -93,8 +93,7 @@ void StreamGroup::for_each(Stream& stream, const Visit& visit) {
 void StreamGroup::read_state(std::string_view state) {
   ByteReader reader(state);
   number_ = static_cast<uint32_t>(reader.varint());
-  last_.ms = reader.varint();
-  last_.seq = reader.varint();
+  last_ = read_stream_id(reader);
   const uint64_t read = reader.varint();
   if (read != 0) read_ = static_cast<int64_t>(read - 1);
   pending_ = reader.varint();
@@ -108,8 +107,7 @@ void StreamGroup::save() {
   std::string state;
   ByteWriter writer(state);
   writer.varint(number_);
-  writer.varint(last_.ms);
-  writer.varint(last_.seq);
+  write_stream_id(writer, last_);
   writer.varint(read_ ? static_cast<uint64_t>(*read_) + 1 : 0);
   writer.varint(pending_);
   writer.varint(consumers_);
@@ -213,9 +211,7 @@ std::optional<uint32_t> StreamGroup::find_consumer(std::string_view name) {
 uint32_t StreamGroup::add_consumer(std::string_view name, UnixMillis now) {
   const uint32_t number = consumers_made_++;
   ++consumers_;
-  std::string value;
-  ByteWriter(value).u32_be(number);
-  body_.put(kGroupRows, row(kNames, name), value);
+  body_.put(kGroupRows, row(kNames, name), NumberBytes::u32_be(number));
   cache_[number] = {{std::string(name), now, 0, 0}, true};
   return number;
 }
