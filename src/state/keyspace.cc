@@ -37,24 +37,10 @@ bool is_small(storage::View& view) {
 }  // namespace
 
 Keyspace::Keyspace(storage::View& view, UnixMillis now, uint64_t random)
-    : view_(view),
-      transaction_(nullptr),
-      keys_(view),
-      now_(now),
-      random_(random),
-      value_bytes_max_(0),
-      events_(nullptr),
-      history_(nullptr) {}
+    : view_(view), keys_(view), now_(now), random_(random) {}
 
 Keyspace::Keyspace(const DataView& view, UnixMillis now, uint64_t random, EventBatch* misses)
-    : view_(view.rows()),
-      transaction_(nullptr),
-      keys_(view),
-      now_(now),
-      random_(random),
-      value_bytes_max_(0),
-      events_(misses),
-      history_(nullptr) {
+    : view_(view.rows()), keys_(view), now_(now), random_(random), events_(misses) {
   if (misses != nullptr) revision_ = view_.applied_state().revision + 1;
 }
 
@@ -72,13 +58,10 @@ Keyspace::Keyspace(storage::Transaction& transaction, UnixMillis now, uint64_t r
 
 Keyspace::Keyspace(const Keyspace& applier, uint64_t revision, uint64_t random)
     : view_(applier.view_),
-      transaction_(nullptr),
       keys_(applier.view_, applier.keys_.databases()),
       now_(applier.now_),
       random_(random),
-      value_bytes_max_(0),
       events_(applier.events_),
-      history_(nullptr),
       newest_change_(applier.history_->last()),
       revision_(revision + 1) {}
 
@@ -115,10 +98,7 @@ uint64_t Keyspace::next_random() {
 std::optional<Record> Keyspace::get_counted(std::string_view key) {
   std::optional<Record> record = keys_.stored(key);
   ++script_.reads.lookups;
-  if (record && record->header.type != storage::ValueType::kString &&
-      record->header.type != storage::kChunkedString) {
-    script_.reads.packed_bytes += record->value.size();
-  }
+  if (record && !holds_string(*record)) script_.reads.packed_bytes += record->value.size();
   return record;
 }
 

@@ -318,14 +318,14 @@ class Keyspace {
   void leave_chunks(const storage::Record& stored, Value value);
 
   storage::View& view_;
-  storage::Transaction* const transaction_;  // null for reads
+  storage::Transaction* const transaction_ = nullptr;  // null for reads
   KeyStore keys_;
   Removals removals_;
   uint32_t database_ = 0;
   const UnixMillis now_;
   uint64_t random_;  // for reads
   std::optional<uint64_t> write_random_;
-  const uint64_t value_bytes_max_;
+  const uint64_t value_bytes_max_ = 0;
   WorkLimits work_limits_;
   uint64_t sort_bytes_ = kSortBytesMin;
   ScriptContext script_;
@@ -334,9 +334,9 @@ class Keyspace {
   KeyUses* uses_ = nullptr;
   bool touches_ = false;
   uint64_t uses_counted_ = 0;
-  EventBatch* const events_;
-  HistoryRecorder* const history_;        // null for reads
-  std::optional<EventId> newest_change_;  // if the applied state does not have it yet
+  EventBatch* const events_ = nullptr;
+  HistoryRecorder* const history_ = nullptr;  // null for reads
+  std::optional<EventId> newest_change_;      // if the applied state does not have it yet
   uint64_t revision_ = 0;
   uint64_t changes_ = 0;
   uint32_t bodies_ = 0;  // created by this revision

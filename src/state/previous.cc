@@ -88,8 +88,7 @@ void Keyspace::note_content(const storage::Record& stored) {
   const bool had_deadline = stored.header.deadline != 0;
   const uint64_t room = std::min(history_->previous_room(), kPreviousBytesMax);
   if (room == 0) return;
-  if (stored.header.type == storage::ValueType::kString ||
-      stored.header.type == storage::kChunkedString) {
+  if (holds_string(stored)) {
     const StringValue string(view_, stored);
     std::string buffer;
     if (string.size() <= room) note_previous({kString, had_deadline, string.whole(buffer)});

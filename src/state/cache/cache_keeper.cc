@@ -246,9 +246,7 @@ void CacheKeeper::count_more(Keyspace& keys, uint64_t keys_max) {
         }
         names.emplace_back(key);
         bytes += key.size() + record.value.size();
-        const bool is_string = record.header.type == storage::ValueType::kString ||
-                               record.header.type == storage::kChunkedString;
-        if (const auto large = is_string ? std::nullopt : read_large(record.value)) {
+        if (const auto large = holds_string(record) ? std::nullopt : read_large(record.value)) {
           bytes += std::min(large->count, kMeasuredElementsMax) * kChangeOverhead;
         }
         return true;

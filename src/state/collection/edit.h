@@ -16,10 +16,13 @@ namespace kvorum::command {
 
 class CollectionEdit {
  public:
-  // `old` is the header that the keyspace returned for the key in this command.
+  // `record` is what the keyspace returned for the key in this command.
   CollectionEdit(Keyspace& keys, std::string_view key, storage::ValueType type,
-                 const Keyspace::Old& old)
-      : keys_(keys), key_(key), type_(type), old_(old) {}
+                 const std::optional<storage::Record>& record)
+      : keys_(keys),
+        key_(key),
+        type_(type),
+        old_(record ? Keyspace::Old(record->header) : std::nullopt) {}
 
   // Call this after each change. `detail` describes the element to watchers: words
   // (resp::append_word), but the last part is raw bytes. Without it, the event is about many

@@ -113,8 +113,7 @@ HashEdit::HashEdit(Keyspace& keys, std::string_view key,
                    const std::optional<storage::Record>& record)
     : Hash(keys, record ? record->value : std::string_view()),
       key_(key),
-      edit_(keys, key, storage::ValueType::kHash,
-            record ? Keyspace::Old(record->header) : std::nullopt) {
+      edit_(keys, key, storage::ValueType::kHash, record) {
   elements_.own();
 }
 

@@ -285,8 +285,7 @@ std::string List::stored() const {
 ListEdit::ListEdit(Keyspace& keys, std::string_view key,
                    const std::optional<storage::Record>& record)
     : List(keys, record ? record->value : std::string_view()),
-      edit_(keys, key, storage::ValueType::kList,
-            record ? Keyspace::Old(record->header) : std::nullopt) {}
+      edit_(keys, key, storage::ValueType::kList, record) {}
 
 void ListEdit::push(Side side, std::string_view value) {
   add(side, value);

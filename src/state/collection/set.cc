@@ -9,8 +9,7 @@ namespace kvorum::command {
 
 SetEdit::SetEdit(Keyspace& keys, std::string_view key, const std::optional<storage::Record>& record)
     : members_(keys, record ? record->value : std::string_view(), Elements::Kind::kSet),
-      edit_(keys, key, storage::ValueType::kSet,
-            record ? Keyspace::Old(record->header) : std::nullopt) {
+      edit_(keys, key, storage::ValueType::kSet, record) {
   members_.own();
 }
 

@@ -319,8 +319,7 @@ void SortedSet::index_all() {
 SortedSetEdit::SortedSetEdit(Keyspace& keys, std::string_view key,
                              const std::optional<storage::Record>& record)
     : SortedSet(keys, record ? record->value : std::string_view()),
-      edit_(keys, key, storage::ValueType::kZset,
-            record ? Keyspace::Old(record->header) : std::nullopt) {
+      edit_(keys, key, storage::ValueType::kZset, record) {
   elements_.own();
 }
 

@@ -164,8 +164,7 @@ StreamEdit::StreamEdit(Keyspace& keys, std::string_view key,
                        const std::optional<storage::Record>& record)
     : StreamWriter(keys, record ? record->value : std::string_view()),
       key_(key),
-      edit_(keys, key, storage::ValueType::kStream,
-            record ? Keyspace::Old(record->header) : std::nullopt) {}
+      edit_(keys, key, storage::ValueType::kStream, record) {}
 
 void StreamEdit::add(StreamId id, std::span<const std::string_view> fields) {
   put(id, fields);
