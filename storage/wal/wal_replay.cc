@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace kvorum::storage::wal {
 
@@ -33,29 +34,21 @@ Status Replay::apply(std::string_view records) {
 
 Status Replay::begin_with(const Record& record) {
   at_segment_start_ = false;
-  Status begun = fail("the segment does not begin with the record that says what it continues");
-  if (const auto* started = std::get_if<StartRecord>(&record)) {
-    begun = start(started->last);
-  } else if (const auto* voided = std::get_if<ResetRecord>(&record)) {
+  const bool is_first = !std::exchange(any_segment_, true);
+  if (const auto* voided = std::get_if<ResetRecord>(&record)) {
     reset(voided->last);
-    begun = ok();
-  }
-  any_segment_ = true;
-  return begun;
-}
-
-Status Replay::start(raft::EntryId last) {
-  if (!any_segment_) {
-    reset(last);
     return ok();
   }
-  if (last != last_) {
-    return fail(
-        "the segment continues after entry {} of term {}, but the one before ends with entry "
-        "{} of term {}",
-        last.index, last.term, last_.index, last_.term);
+  const auto* started = std::get_if<StartRecord>(&record);
+  if (started == nullptr) {
+    return fail("the segment does not begin with the record that says what it continues");
   }
-  return ok();
+  if (is_first) reset(started->last);
+  if (started->last == last_) return ok();
+  return fail(
+      "the segment continues after entry {} of term {}, but the one before ends with entry "
+      "{} of term {}",
+      started->last.index, started->last.term, last_.index, last_.term);
 }
 
 void Replay::reset(raft::EntryId last) {

@@ -35,7 +35,6 @@ class Replay {
 
  private:
   Status begin_with(const Record& record);
-  Status start(raft::EntryId last);
   void reset(raft::EntryId last);
   Status add(const EntryRecord& entry);
 

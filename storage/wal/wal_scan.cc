@@ -15,23 +15,6 @@ bool all_zero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
-// Whether all sectors have the stamp, some have none yet, or one has a different stamp.
-enum class Stamps : uint8_t { kWhole, kUnfinished, kForeign };
-
-Stamps judge_stamps(std::string_view sectors, uint32_t stamp, size_t& foreign_at) {
-  Stamps verdict = Stamps::kWhole;
-  for (size_t at = 0; at + kSectorBytes <= sectors.size(); at += kSectorBytes) {
-    const uint32_t found = sector_stamp(sectors.substr(at, kSectorBytes));
-    if (found == stamp) continue;
-    if (found != 0) {
-      foreign_at = at;
-      return Stamps::kForeign;
-    }
-    verdict = Stamps::kUnfinished;
-  }
-  return verdict;
-}
-
 class Scanner {
  public:
   Scanner(File& file, const std::string& path, const SegmentHeader& header,
@@ -78,17 +61,17 @@ class Scanner {
     }
     auto sectors = view(at, bytes);
     if (!sectors) return tl::unexpected<Error>(std::move(sectors.error()));
-    size_t foreign_at = 0;
-    switch (judge_stamps(*sectors, stamp, foreign_at)) {
-      case Stamps::kUnfinished:
-        return false;
-      case Stamps::kForeign:
-        return damaged(path_, at + foreign_at,
+    bool is_whole = true;
+    for (uint64_t offset = 0; offset < bytes; offset += kSectorBytes) {
+      const uint32_t own = sector_stamp(sectors->substr(offset, kSectorBytes));
+      if (own != stamp && own != 0) {
+        return damaged(path_, at + offset,
                        fmt::format("this sector is not of frame {}, which began at offset {}",
                                    out_.next_frame, at));
-      case Stamps::kWhole:
-        break;
+      }
+      is_whole &= own == stamp;
     }
+    if (!is_whole) return false;
     return accept(header, *sectors);
   }
 
