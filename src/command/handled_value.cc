@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "command/batch.h"
-#include "command/executor.h"
 #include "state/collection/list.h"
 #include "state/collection/sorted_set.h"
 #include "state/collection/stored.h"

@@ -10,7 +10,6 @@
 #include <cstdlib>
 #include <limits>
 
-#include "base/check.h"
 #include "base/letter_case.h"
 #include "state/keyspace.h"
 

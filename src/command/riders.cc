@@ -1,7 +1,6 @@
 #include "command/riders.h"
 
 #include "base/splitmix64.h"
-#include "command/batch.h"
 #include "command/executable.h"
 
 namespace kvorum::command {

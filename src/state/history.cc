@@ -1,6 +1,5 @@
 #include "state/history.h"
 
-#include <algorithm>
 #include <cstring>
 #include <limits>
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/feature_level.h"
 #include "state/cache/cache_keeper.h"
 #include "state/cache/key_uses.h"

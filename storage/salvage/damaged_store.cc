@@ -1,7 +1,6 @@
 #include "storage/salvage/damaged_store.h"
 
 #include <charconv>
-#include <utility>
 
 #include "storage/salvage/table_file_backing.h"
 #include "storage/store/frozen_files.h"

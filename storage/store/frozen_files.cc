@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <utility>
-#include <vector>
 
 #include "storage/store/file_parts.h"
 #include "storage/store/read_only_files.h"

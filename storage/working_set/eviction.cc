@@ -1,7 +1,5 @@
 #include "storage/working_set/eviction.h"
 
-#include <algorithm>
-
 namespace kvorum::storage {
 namespace {
 

@@ -3,7 +3,6 @@
 #include <array>
 #include <deque>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "storage/working_set/changed_rows.h"

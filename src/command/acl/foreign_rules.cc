@@ -1,10 +1,7 @@
 #include "command/acl/foreign_rules.h"
 
-#include <algorithm>
-
 #include "base/letter_case.h"
 #include "base/split.h"
-#include "command/parse.h"
 
 namespace kvorum::command::acl {
 namespace {

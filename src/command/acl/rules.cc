@@ -7,7 +7,6 @@
 #include "base/split.h"
 #include "command/acl/user.h"
 #include "command/introspection/categories.h"
-#include "command/parse.h"
 
 namespace kvorum::command::acl {
 namespace {

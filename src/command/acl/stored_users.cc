@@ -7,7 +7,6 @@
 #include "command/acl/shared_password.h"
 #include "command/acl/user.h"
 #include "command/acl/user_versions.h"
-#include "command/parse.h"
 #include "state/audit_recorder.h"
 #include "state/collection/stored.h"
 #include "state/keyspace.h"

@@ -1,7 +1,6 @@
 #include "command/introspection/command_introspection.h"
 
 #include <algorithm>
-#include <array>
 #include <initializer_list>
 #include <iterator>
 #include <utility>

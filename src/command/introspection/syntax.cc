@@ -1,7 +1,6 @@
 #include "command/introspection/syntax.h"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <iterator>
 #include <optional>

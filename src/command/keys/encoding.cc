@@ -1,7 +1,6 @@
 #include "command/keys/encoding.h"
 
 #include <cstdint>
-#include <optional>
 
 #include "command/parse.h"
 #include "rdb/listpack.h"

@@ -1,6 +1,5 @@
 #include <optional>
 #include <span>
-#include <utility>
 
 #include "command/families.h"
 #include "command/keys/dump.h"

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <string>
-#include <vector>
 
 #include "base/feature_level.h"
 #include "base/parse_number.h"

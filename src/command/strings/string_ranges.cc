@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <string>
 
 #include "base/parse_number.h"
 #include "command/families.h"

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <limits>
-#include <string>
 #include <tl/expected.hpp>
 #include <vector>
 

@@ -1,7 +1,5 @@
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "command/real.h"
 #include "command/scan_options.h"
 #include "command/types/arguments.h"

@@ -1,5 +1,4 @@
 // Fields that expire, as in Redis 7.4 and 8.
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <vector>

@@ -1,7 +1,5 @@
 #include <algorithm>
-#include <limits>
 
-#include "command/batch.h"
 #include "command/families.h"
 #include "command/handled_value.h"
 #include "command/scan_options.h"

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "state/collection/packed.h"
 #include "state/memory/unpaid_reads.h"
 
