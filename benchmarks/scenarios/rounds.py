@@ -7,6 +7,13 @@ import common
 KEYS = 100_000
 
 
+def add_options(parser):
+    add = parser.add_argument
+    add("--kvorum", metavar="PATH", help="the binary (default: build/release/kvorum)")
+    about = "one more argument for kvorum; may be given several times"
+    add("--server-arg", action="append", default=[], metavar="ARG", help=about)
+
+
 class Side:
     """One of the two servers, and what was measured of it: samples by cell name."""
 
@@ -18,9 +25,7 @@ class Side:
         self.samples = {}
 
     def fill(self, size):
-        """All keys that redis-benchmark chooses from, so that every GET finds a value."""
-        value = b"x" * size
-        common.load(self.server.port, ((f"key:{i:012d}", value) for i in range(self.keys)))
+        common.fill(self.server.port, self.keys, size)
 
     def shape(self, cell):
         return {

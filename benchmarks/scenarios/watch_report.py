@@ -5,6 +5,7 @@ import statistics
 
 import common
 import report
+from report import ratios
 
 # What kvorum has to reach: deliveries a second, their ratio to etcd's, and how much of the writes a
 # second remains with idle watchers, and with history.
@@ -34,9 +35,6 @@ class Deliveries:
             return f"{self.watchers:,} on {what}, {self.rate:,} events/s"
         return f"{self.watchers:,} on {what}, {self.writers} × {self.pipeline} writes"
 
-    def fields(self):
-        return dataclasses.asdict(self)
-
     def arguments(self):
         arguments = ["--watched", self.watched, "--watchers", self.watchers]
         arguments += ["--writers", self.writers]
@@ -57,17 +55,11 @@ class Writes:
     watchers: int
     clients: int
     pipeline: int
+    command = "SET"
+    size = 64  # of a value
 
     def name(self):
         return f"{self.watched} {self.watchers} {self.clients} {self.pipeline}"
-
-    def fields(self):
-        return dataclasses.asdict(self)
-
-
-def ratios(ours, theirs, field):
-    """Of the rounds, in which they were measured shortly after each other."""
-    return [a[field] / b[field] if b[field] else float("inf") for a, b in zip(ours, theirs)]
 
 
 def verdict(got, wanted):
@@ -102,9 +94,7 @@ def deliveries_table(part, cells):
 
 
 def latencies(samples):
-    medians = (report.median(samples, field) for field in ("p50_ms", "p99_ms"))
-    highest = max(sample["max_ms"] for sample in samples)
-    return "/".join(f"{value:.3g}" for value in (*medians, highest))
+    return f"{report.latencies(samples)}/{max(sample['max_ms'] for sample in samples):.3g}"
 
 
 def writes_table(pairs, others, ours):
@@ -116,7 +106,7 @@ def writes_table(pairs, others, ours):
         ratio = statistics.median(got)
         row = [title]
         both = (theirs, samples)
-        row += [f"{report.median(s, 'rps'):,.0f} ±{report.spread(s):.0f}%" for s in both]
+        row += map(report.rate, both)
         row += [f"{ratio:.3f}", " ".join(f"{each:.2f}" for each in got)]
         row.append("/".join(f"{report.median(s, 'p50_ms'):.3g}" for s in both))
         row.append("/".join(f"{report.median(s, 'server_us'):.2f}" for s in both))

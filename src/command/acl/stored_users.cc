@@ -7,7 +7,6 @@
 #include "command/acl/shared_password.h"
 #include "command/acl/user.h"
 #include "command/acl/user_versions.h"
-#include "command/parse.h"
 #include "state/audit_recorder.h"
 #include "state/collection/stored.h"
 #include "state/keyspace.h"
@@ -74,7 +73,7 @@ User default_user(const StoredUsers& users) {
 void store_password(Keyspace& keys, const SharedPassword& password, const StoredUsers& users) {
   const bool changed = SharedPassword::read(keys.view()).hashes() != password.hashes();
   password.write(keys);
-  if (changed) count_change_of_password(keys);
+  if (changed) raise_users_version(keys);
   if (!changed || keys.audit() == nullptr) return;
   User user = default_user(users);
   user.password_hashes.clear();

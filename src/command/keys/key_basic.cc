@@ -1,6 +1,7 @@
 #include <string>
 
 #include "command/families.h"
+#include "command/types/arguments.h"
 #include "state/collection/copy.h"
 #include "state/database.h"
 
@@ -28,7 +29,8 @@ std::string value_of(Keyspace& keys, std::string_view key) {
 
 // The value keeps its deadline under the new name. A target that is overwritten keeps its place in
 // the order of creation, because SCAN must never miss a name that exists all the time.
-void rename_to(Keyspace& keys, Args args, IfTargetExists policy, ReplyWriter& reply) {
+template <IfTargetExists policy>
+void rename_to(Keyspace& keys, Args args, ReplyWriter& reply) {
   const std::string_view from = args[1];
   const std::string_view to = args[2];
   const bool refuse = policy == IfTargetExists::kRefuse;
@@ -67,14 +69,10 @@ std::optional<CopyOptions> parse_copy(Keyspace& keys, Args args, ReplyWriter& re
       if (!database) return std::nullopt;
       options.target = qualify(*database, shown_key(args[2]));
     } else {
-      reply.error(errors::kSyntax);
-      return std::nullopt;
+      return refuse_call(errors::kSyntax, reply);
     }
   }
-  if (args[1] == options.target) {
-    reply.error(errors::kSameObject);
-    return std::nullopt;
-  }
+  if (args[1] == options.target) return refuse_call(errors::kSameObject, reply);
   return options;
 }
 
@@ -114,14 +112,6 @@ void type(Keyspace& keys, Args args, ReplyWriter& reply) {
 // As in Redis, due keys count until they are removed.
 void dbsize(Keyspace& keys, Args, ReplyWriter& reply) {
   reply.integer(static_cast<int64_t>(keys.keys().counts(keys.database()).keys));
-}
-
-void rename(Keyspace& keys, Args args, ReplyWriter& reply) {
-  rename_to(keys, args, IfTargetExists::kReplace, reply);
-}
-
-void renamenx(Keyspace& keys, Args args, ReplyWriter& reply) {
-  rename_to(keys, args, IfTargetExists::kRefuse, reply);
 }
 
 // Older versions refuse another database when they execute the command.
@@ -181,8 +171,7 @@ bool check_swapdb(Args args, ReplyWriter& reply) {
   for (size_t i = 0; i < 2; ++i) {
     const std::optional<int64_t> number = parse_integer(args[i + 1]);
     if (number && *number == static_cast<int32_t>(*number)) continue;
-    reply.error(kInvalid[i]);
-    return false;
+    return fail_parsing(kInvalid[i], reply);
   }
   return true;
 }
@@ -297,7 +286,7 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .complexity = "O(N) where N is the length of the value",
      .summary = "Gives a key another name, replacing what has it",
      .syntax = "key newkey",
-     .handler = Write{rename, handled_value}},
+     .handler = Write{rename_to<IfTargetExists::kReplace>, handled_value}},
     {.name = "renamenx",
      .arity = 3,
      .flags = kFlagWrite | kFlagFast | kFlagMovesValues,
@@ -308,7 +297,7 @@ constexpr CommandSpec kKeyBasicRows[] = {
      .complexity = "O(N) where N is the length of the value",
      .summary = "Gives a key another name that no key has",
      .syntax = "key newkey",
-     .handler = Write{renamenx, handled_value}},
+     .handler = Write{rename_to<IfTargetExists::kRefuse>, handled_value}},
     {.name = "copy",
      .arity = -3,
      .flags = kFlagWrite | kFlagDenyOom,

@@ -8,6 +8,7 @@
 #include "command/handled_value.h"
 #include "command/real.h"
 #include "command/strings/string_access.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 
@@ -32,8 +33,7 @@ void add_integer(Keyspace& keys, std::string_view key, int64_t increment, ReplyW
 std::optional<int64_t> parse_decrement(std::string_view text, ReplyWriter& reply) {
   std::optional<int64_t> decrement = parse_integer(text, reply);
   if (decrement != std::numeric_limits<int64_t>::min()) return decrement;
-  reply.error("ERR decrement would overflow");
-  return std::nullopt;
+  return refuse_call("ERR decrement would overflow", reply);
 }
 
 constexpr std::string_view kNotFinite = "ERR increment would produce NaN or Infinity";
@@ -65,10 +65,6 @@ void incr(Keyspace& keys, Args args, ReplyWriter& reply) {
 
 void decr(Keyspace& keys, Args args, ReplyWriter& reply) {
   add_integer(keys, args[1], -1, reply);
-}
-
-bool check_incrby(Args args, ReplyWriter& reply) {
-  return parse_integer(args[2], reply).has_value();
 }
 
 void incrby(Keyspace& keys, Args args, ReplyWriter& reply) {
@@ -133,7 +129,7 @@ constexpr CommandSpec kStringNumbersRows[] = {
      .summary = "Adds to the integer at a key, which is 0 before it exists",
      .syntax = "key increment",
      .handler = Write{incrby},
-     .check = check_incrby},
+     .check = check_integer<2>},
     {.name = "decrby",
      .arity = 3,
      .flags = kFlagWrite | kFlagDenyOom | kFlagFast,

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "command/types/arguments.h"
 #include "command/types/list_common.h"
 #include "state/database.h"
 
@@ -19,14 +20,6 @@ std::optional<ListEdit> open_list(Keyspace& keys, std::string_view key, ReplyWri
   const std::optional<Record> record = keys.open_stored(key);
   if (!check_type(record, ValueType::kList, reply)) return std::nullopt;
   return std::optional<ListEdit>(std::in_place, keys, key, record);
-}
-
-std::optional<uint64_t> parse_at_least(std::string_view text, int64_t least, std::string_view error,
-                                       ReplyWriter& reply) {
-  const std::optional<int64_t> value = parse_integer(text);
-  if (value && *value >= least) return static_cast<uint64_t>(*value);
-  reply.error(error);
-  return std::nullopt;
 }
 
 uint64_t poppable(Keyspace& keys, std::string_view key, ListEdit& list, Side side, uint64_t count,
@@ -48,13 +41,13 @@ namespace {
 std::optional<Side> parse_side(std::string_view text, ReplyWriter& reply) {
   if (is_word(text, "left")) return Side::kLeft;
   if (is_word(text, "right")) return Side::kRight;
-  reply.error(errors::kSyntax);
-  return std::nullopt;
+  return refuse_call(errors::kSyntax, reply);
 }
 
 enum class IfNoList : uint8_t { kCreate, kDoNothing };
 
-void push(Keyspace& keys, Args args, Side side, IfNoList policy, ReplyWriter& reply) {
+template <Side side, IfNoList policy>
+void push(Keyspace& keys, Args args, ReplyWriter& reply) {
   std::optional<ListEdit> list = open_list(keys, args[1], reply);
   if (!list) return;
   if (list->count() == 0 && policy == IfNoList::kDoNothing) return reply.integer(0);
@@ -63,42 +56,16 @@ void push(Keyspace& keys, Args args, Side side, IfNoList policy, ReplyWriter& re
   reply.integer(static_cast<int64_t>(list->count()));
 }
 
-void lpush(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kLeft, IfNoList::kCreate, reply);
-}
-
-void rpush(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kRight, IfNoList::kCreate, reply);
-}
-
-void lpushx(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kLeft, IfNoList::kDoNothing, reply);
-}
-
-void rpushx(Keyspace& keys, Args args, ReplyWriter& reply) {
-  push(keys, args, Side::kRight, IfNoList::kDoNothing, reply);
-}
-
 // The count of LPOP and RPOP. nullopt: an error reply was written.
-std::optional<uint64_t> parse_pop_count(Args args, std::string_view command, ReplyWriter& reply) {
-  if (args.size() == 2) return 1;
-  if (args.size() == 3) {
-    return parse_at_least(args[2], 0, "ERR value is out of range, must be positive", reply);
-  }
-  write_wrong_arity(command, reply);
+std::optional<uint64_t> parse_pop_count(Args args, Side side, ReplyWriter& reply) {
+  if (args.size() <= 3) return parse_popped(args, reply);
+  write_wrong_arity(side == Side::kLeft ? "lpop" : "rpop", reply);
   return std::nullopt;
 }
 
-bool check_lpop(Args args, ReplyWriter& reply) {
-  return parse_pop_count(args, "lpop", reply).has_value();
-}
-
-bool check_rpop(Args args, ReplyWriter& reply) {
-  return parse_pop_count(args, "rpop", reply).has_value();
-}
-
-void pop(Keyspace& keys, Args args, Side side, std::string_view command, ReplyWriter& reply) {
-  const std::optional<uint64_t> count = parse_pop_count(args, command, reply);
+template <Side side>
+void pop(Keyspace& keys, Args args, ReplyWriter& reply) {
+  const std::optional<uint64_t> count = parse_pop_count(args, side, reply);
   if (!count) return;
   std::optional<ListEdit> list = open_list(keys, args[1], reply);
   if (!list) return;
@@ -115,14 +82,6 @@ void pop(Keyspace& keys, Args args, Side side, std::string_view command, ReplyWr
 std::optional<HandledValue> popped(Args args) {
   const std::optional<int64_t> count = args.size() > 2 ? parse_integer(args[2]) : 1;
   return HandledValue{.key = args[1], .elements_max = static_cast<uint64_t>(count.value_or(0))};
-}
-
-void lpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  pop(keys, args, Side::kLeft, "lpop", reply);
-}
-
-void rpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  pop(keys, args, Side::kRight, "rpop", reply);
 }
 
 // As in Redis, the element first arrives at its target and then leaves its source.
@@ -165,75 +124,31 @@ std::optional<HandledValue> handled_by_lmove(Args args) {
   return HandledValue{.key = args[1], .elements_max = 1};
 }
 
-namespace {
-
-// LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]
-struct PopFromFirst {
-  Args keys;
-  Side side = Side::kLeft;
-  uint64_t count = 1;
-};
-
-// nullopt: an error reply was written.
-std::optional<PopFromFirst> parse_lmpop(Args args, ReplyWriter& reply) {
-  PopFromFirst pop;
-  const auto keys = parse_at_least(args[1], 1, "ERR numkeys should be greater than 0", reply);
-  if (!keys) return std::nullopt;
-  if (*keys > args.size() - 3) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  pop.keys = args.subspan(2, *keys);
-  const Args options = args.subspan(2 + *keys);
-  const std::optional<Side> side = parse_side(options[0], reply);
-  if (!side) return std::nullopt;
-  pop.side = *side;
-  if (options.size() == 1) return pop;
-  if (options.size() == 2 || !is_word(options[1], "count")) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  const auto count = parse_at_least(options[2], 1, "ERR count should be greater than 0", reply);
-  if (!count) return std::nullopt;
-  if (options.size() > 3) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
-  pop.count = *count;
-  return pop;
-}
-
-}  // namespace
-
 bool check_lmpop(Args args, ReplyWriter& reply) {
-  return parse_lmpop(args, reply).has_value();
+  return parse_mpop(args, "left", "right", reply).has_value();
 }
 
 void lmpop(Keyspace& keys, Args args, ReplyWriter& reply) {
-  const std::optional<PopFromFirst> pop = parse_lmpop(args, reply);
+  const std::optional<PopFromFirst> pop = parse_mpop(args, "left", "right", reply);
   if (!pop) return;
+  const Side side = pop->from_back ? Side::kRight : Side::kLeft;
   for (std::string_view key : pop->keys) {
     std::optional<ListEdit> list = open_list(keys, key, reply);
     if (!list) return;
     if (list->count() == 0) continue;
-    const uint64_t elements = poppable(keys, key, *list, pop->side, pop->count, reply);
+    const uint64_t elements = poppable(keys, key, *list, side, pop->count, reply);
     if (elements == 0) return;
     reply.array(2);
     reply.bulk(shown_key(key));
     reply.array(elements);
-    pop_into(*list, pop->side, elements, reply);
+    pop_into(*list, side, elements, reply);
     return list->finish();
   }
   reply.null_array();
 }
 
 std::optional<HandledValue> handled_by_lmpop(Args args) {
-  std::string ignored;
-  ReplyWriter reply(ignored, resp::Protocol::kResp2);
-  const std::optional<PopFromFirst> pop = parse_lmpop(args, reply);
-  if (!pop) return std::nullopt;
-  return HandledValue{
-      .key = pop->keys[0], .elements_max = pop->count, .more_keys = pop->keys.subspan(1)};
+  return handled_by_mpop(args, "left", "right");
 }
 
 namespace {
@@ -277,14 +192,18 @@ constexpr CommandSpec pop_row(std::string_view name, std::string_view summary,
 }
 
 constexpr CommandSpec kListEndsRows[] = {
-    push_row("lpush", "1.0.0", "Adds elements at the left end of a list", lpush, pushed_to_list),
-    push_row("rpush", "1.0.0", "Adds elements at the right end of a list", rpush, pushed_to_list),
-    push_row("lpushx", "2.2.0", "Adds elements at the left end of a list that exists", lpushx),
-    push_row("rpushx", "2.2.0", "Adds elements at the right end of a list that exists", rpushx),
-    pop_row("lpop", "Removes elements from the left end of a list and gives them", lpop,
-            check_lpop),
-    pop_row("rpop", "Removes elements from the right end of a list and gives them", rpop,
-            check_rpop),
+    push_row("lpush", "1.0.0", "Adds elements at the left end of a list",
+             push<Side::kLeft, IfNoList::kCreate>, pushed_to_list),
+    push_row("rpush", "1.0.0", "Adds elements at the right end of a list",
+             push<Side::kRight, IfNoList::kCreate>, pushed_to_list),
+    push_row("lpushx", "2.2.0", "Adds elements at the left end of a list that exists",
+             push<Side::kLeft, IfNoList::kDoNothing>),
+    push_row("rpushx", "2.2.0", "Adds elements at the right end of a list that exists",
+             push<Side::kRight, IfNoList::kDoNothing>),
+    pop_row("lpop", "Removes elements from the left end of a list and gives them", pop<Side::kLeft>,
+            parses<parse_pop_count, Side::kLeft>),
+    pop_row("rpop", "Removes elements from the right end of a list and gives them",
+            pop<Side::kRight>, parses<parse_pop_count, Side::kRight>),
     {.name = "lmove",
      .arity = 5,
      .flags = kFlagWrite | kFlagDenyOom,

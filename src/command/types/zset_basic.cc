@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "command/scan_options.h"
+#include "command/types/arguments.h"
 #include "command/types/random_count.h"
 #include "command/types/zset_common.h"
 #include "resp/real_text.h"
@@ -52,15 +53,9 @@ std::optional<ZAddCall> parse_zadd(Args args, bool increment, ReplyWriter& reply
   ZAddCall call;
   call.options.increment = increment;
   const Args pairs = take_zadd_options(args, call.options);
-  if (pairs.empty() || pairs.size() % 2 != 0) {
-    reply.error(errors::kSyntax);
-    return std::nullopt;
-  }
+  if (pairs.empty() || pairs.size() % 2 != 0) return refuse_call(errors::kSyntax, reply);
   const std::string_view conflict = zadd_conflict(call.options, pairs.size() / 2);
-  if (!conflict.empty()) {
-    reply.error(conflict);
-    return std::nullopt;
-  }
+  if (!conflict.empty()) return refuse_call(conflict, reply);
   call.elements.reserve(pairs.size() / 2);
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const std::optional<double> score = parse_double(pairs[i], reply);
@@ -68,11 +63,6 @@ std::optional<ZAddCall> parse_zadd(Args args, bool increment, ReplyWriter& reply
     call.elements.push_back({*score, pairs[i + 1]});
   }
   return call;
-}
-
-template <bool kIncrement>
-bool check_zadd(Args args, ReplyWriter& reply) {
-  return parse_zadd(args, kIncrement, reply).has_value();
 }
 
 template <bool kIncrement>
@@ -209,7 +199,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .summary = "Adds members to a sorted set, or changes their scores",
      .syntax = "key [NX | XX] [GT | LT] [CH] [INCR] score:double member [score:double member ...]",
      .handler = Write{.run = zadd<false>, .pushes = pushed_by_zadd},
-     .check = check_zadd<false>,
+     .check = parses<parse_zadd, false>,
      .level = kDataTypes},
     {.name = "zincrby",
      .arity = 4,
@@ -221,7 +211,7 @@ constexpr CommandSpec kZsetBasicRows[] = {
      .summary = "Adds to the score of a member, which is 0 before it exists",
      .syntax = "key increment member",
      .handler = Write{.run = zadd<true>, .pushes = [](Args) -> uint64_t { return 1; }},
-     .check = check_zadd<true>,
+     .check = parses<parse_zadd, true>,
      .level = kDataTypes},
     {.name = "zrem",
      .arity = -3,

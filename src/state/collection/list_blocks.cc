@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "state/collection/packed.h"
 #include "state/memory/unpaid_reads.h"
 
@@ -16,9 +15,7 @@ constexpr char kBlockGroups = 'g';
 constexpr char kUpperBlockGroups = 'h';
 
 std::string key_of_label(uint64_t label) {
-  std::string key;
-  ByteWriter(key).u64_be(label);
-  return key;
+  return std::string(NumberBytes::u64_be(label));
 }
 
 uint64_t elements_of_block(std::string_view value) {
