@@ -199,9 +199,7 @@ struct MessageWriter {
     put_command(sink, kRefused, refused.incarnation, refused.sequence);
   }
   void operator()(LoopMessage& message) const {
-    put_start(sink.text(), 4, kLoops);
-    put_bulk(sink.text(), to_word(uint64_t{message.kind}));
-    put_bulk(sink.text(), to_word(message.bulk));
+    put_start(sink.text(), 4, kLoops, uint64_t{message.kind}, message.bulk);
     const auto body = std::make_shared<const std::string>(std::move(message.body));
     put_data(sink, {}, body, *body);
   }

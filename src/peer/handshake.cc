@@ -10,6 +10,7 @@
 
 #include "base/file_text.h"
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "peer/codec.h"
 
 namespace kvorum::peer {
@@ -244,12 +245,11 @@ Refusal DiallerHandshake::refusal_in(const Frame& answer) {
             "this is not the peer port of a kvorum node: use its peer port, by default its client "
             "port + 1000"};
   }
-  const size_t space = text.find(' ');
-  const std::string_view code = text.substr(0, space);
-  const std::string_view why = space == std::string_view::npos ? "" : text.substr(space + 1);
+  std::string_view why = text;
+  const std::string_view code = take_until(why, ' ');
   if (code == "REMOVED") {
-    const std::string_view proof = why.substr(0, why.find(' '));
-    const std::string_view sentence = why.substr(std::min(why.size(), proof.size() + 1));
+    std::string_view sentence = why;
+    const std::string_view proof = take_until(sentence, ' ');
     if (proof_ && proof_->holds(proof, about_removal(sentence))) {
       return {"REMOVED", printable(sentence)};
     }

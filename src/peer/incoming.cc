@@ -107,14 +107,13 @@ bool Incoming::is_on_this_machine() const {
 }
 
 void Incoming::welcome_if_member() {
-  purpose_ = handshake_.greeting().purpose;
-  if (purpose_ != Purpose::kAsk) {
+  if (purpose() != Purpose::kAsk) {
     std::string why = context_.handler.refusal_of(from_);
     if (!why.empty()) return refuse({"REMOVED", std::move(why)});
   }
   connection_->out().append(handshake_.welcome(context_.identity.node));
   context_.notes.forget(name());
-  switch (purpose_) {
+  switch (purpose()) {
     case Purpose::kLink:
     case Purpose::kBulk:
       stage_ = Stage::kLink;

@@ -43,7 +43,7 @@ class Incoming final : public net::ConnectionHandler {
   bool is_link() const { return is_link_; }
   // For a link: the node that dialled, and which of its two connections this is.
   raft::NodeId from() const { return from_; }
-  Purpose purpose() const { return purpose_; }
+  Purpose purpose() const { return handshake_.greeting().purpose; }
 
   // True if it may still send messages or a question, and has given no secret.
   bool is_anonymous() const { return reads_frames() && handshake_.is_anonymous(); }
@@ -94,7 +94,6 @@ class Incoming final : public net::ConnectionHandler {
   Stage stage_ = Stage::kStranger;
   bool is_link_ = false;
   raft::NodeId from_ = raft::kNoNode;
-  Purpose purpose_ = Purpose::kLink;
 };
 
 }  // namespace kvorum::peer

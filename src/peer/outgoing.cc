@@ -70,17 +70,13 @@ void Outgoing::hurry() {
 
 // Sending
 
-bool Outgoing::has_room(size_t bytes, size_t bytes_max) const {
-  if (!up_ || connection_->closing()) return false;
-  const size_t unsent = connection_->output_bytes();
-  return unsent == 0 || unsent + bytes <= bytes_max;
-}
-
 // A message counts as half of the limit at most. Otherwise a long one would be dropped whenever
 // anything is unsent.
 void Outgoing::send(Message message) {
+  if (!up_ || connection_->closing()) return;
   const size_t bytes_max = context_.options.unsent_bytes_max;
-  if (!has_room(std::min(wire_bytes(message), bytes_max / 2), bytes_max)) return;
+  const size_t unsent = connection_->output_bytes();
+  if (unsent != 0 && unsent + std::min(wire_bytes(message), bytes_max / 2) > bytes_max) return;
   ConnectionSink sink(*connection_);
   encode(std::move(message), sink);
 }
@@ -95,10 +91,7 @@ void Outgoing::dial() {
     return give_up();
   }
   const auto address = net::parse_address(address_);
-  if (!address) {
-    warn(fmt::format("can't reach node {}: {}", peer_, address.error().message));
-    return give_up();
-  }
+  if (!address) return connected(tl::unexpected(address.error()));
   connector_.connect(*address, context_.options.connect_timeout,
                      [this](Result<net::Fd> socket) { connected(std::move(socket)); });
 }

@@ -42,7 +42,6 @@ class Outgoing final : public net::ConnectionHandler {
   void on_closed(net::Connection& connection, net::CloseReason reason) override;
 
  private:
-  bool has_room(size_t bytes, size_t bytes_max) const;
   void dial();
   void connected(Result<net::Fd> socket);
   void answered(const Frame& answer);

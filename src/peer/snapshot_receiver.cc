@@ -4,21 +4,13 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <atomic>
-#include <optional>
-#include <thread>
 #include <utility>
-#include <vector>
 
 #include "base/background.h"
-#include "base/clock.h"
 #include "base/compartment.h"
 #include "base/crc32c.h"
-#include "base/mailbox.h"
 #include "peer/codec.h"
-#include "peer/snapshot_folder.h"
 #include "peer/snapshot_protocol.h"
-#include "peer/snapshot_socket.h"
 
 namespace kvorum::peer {
 
@@ -36,85 +28,27 @@ Result<storage::AppliedState> verify_store(const std::string& folder) {
 
 }  // namespace
 
-class SnapshotReceiver::Impl {
- public:
-  Impl(const std::string& data_folder, Install install, SnapshotReceiverOptions options)
-      : path_(data_folder + "/incoming"),
-        install_(std::move(install)),
-        options_(std::move(options)) {
-    if (!options_.verify) options_.verify = verify_store;
-    SnapshotFolder::remove(path_);
-    thread_ = start_thread([this] { run(); }, Stack::kShallow);
-    pthread_setname_np(thread_.native_handle(), "snapshot-in");
-  }
-  ~Impl() { stop(); }
+SnapshotReceiver::SnapshotReceiver(const std::string& data_folder, Install install,
+                                   SnapshotReceiverOptions options)
+    : path_(data_folder + "/incoming"), install_(std::move(install)), options_(std::move(options)) {
+  if (!options_.verify) options_.verify = verify_store;
+  SnapshotFolder::remove(path_);
+  thread_ = start_thread([this] { run(); }, Stack::kShallow);
+  pthread_setname_np(thread_.native_handle(), "snapshot-in");
+}
 
-  void receive(raft::NodeId from, net::Socket socket, std::string already_read) {
-    arrivals_.post({from, std::move(socket), std::move(already_read)});
-  }
+void SnapshotReceiver::receive(raft::NodeId from, net::Socket socket, std::string already_read) {
+  arrivals_.post({from, std::move(socket), std::move(already_read)});
+}
 
-  bool is_receiving() const { return receiving_.load(); }
+void SnapshotReceiver::stop() {
+  if (!thread_.joinable()) return;
+  stopping_.store(true);
+  waker_.wake();
+  thread_.join();
+}
 
-  void stop() {
-    if (!thread_.joinable()) return;
-    stopping_.store(true);
-    waker_.wake();
-    thread_.join();
-  }
-
- private:
-  struct Arrival {
-    raft::NodeId from;
-    net::Socket socket;
-    std::string already_read;
-  };
-  struct Sender {
-    raft::NodeId from;
-    std::unique_ptr<SnapshotSocket> socket;
-    Monotonic heard;
-    bool begun = false;
-  };
-  // A connection to which a last line is being sent. Its input is still read and discarded;
-  // otherwise the kernel would discard the line when the socket is closed.
-  struct Leaving {
-    std::unique_ptr<SnapshotSocket> socket;
-    Monotonic until;
-  };
-
-  void run();
-  void wait();
-  Monotonic next_deadline() const;
-  void admit(Arrival& arrival);
-  void serve();
-  void take(Frame frame);
-  void begin(const Frame& frame);
-  void take_chunk(const SnapshotChunk& chunk);
-  void end(uint32_t crc);
-  Status verify_and_install();
-  // Tells the sender why and drops it. With kFinal, the received data is deleted too.
-  void refuse(std::string_view kind, const std::string& why);
-  void leave(std::unique_ptr<SnapshotSocket> socket, const std::string& line);
-  void see_off();
-  void discard();
-
-  const std::string path_;
-  const Install install_;
-  SnapshotReceiverOptions options_;
-  const SystemClock clock_{};
-  EventWaker waker_;
-  Mailbox<Arrival> arrivals_{size_t{1} << 20, waker_};
-  std::atomic<bool> stopping_{false};
-  std::atomic<bool> receiving_{false};
-
-  std::optional<Sender> sender_;
-  std::unique_ptr<SnapshotFolder> folder_;
-  // The id of the last installed snapshot. Its sender may not have received the confirmation.
-  std::string installed_;
-  std::vector<Leaving> leaving_;
-  std::thread thread_;
-};
-
-void SnapshotReceiver::Impl::run() {
+void SnapshotReceiver::run() {
   keep_pace(Pace::kYielding);
   std::vector<Arrival> inbox;
   while (!stopping_.load()) {
@@ -130,7 +64,7 @@ void SnapshotReceiver::Impl::run() {
   discard();
 }
 
-void SnapshotReceiver::Impl::wait() {
+void SnapshotReceiver::wait() {
   std::vector<pollfd> entries{{waker_.fd(), POLLIN, 0}};
   if (sender_) entries.push_back({sender_->socket->fd(), sender_->socket->events(), 0});
   for (const Leaving& leaving : leaving_) {
@@ -145,13 +79,13 @@ void SnapshotReceiver::Impl::wait() {
   waker_.woken();
 }
 
-Monotonic SnapshotReceiver::Impl::next_deadline() const {
+Monotonic SnapshotReceiver::next_deadline() const {
   Monotonic next = sender_ ? sender_->heard + options_.silence_max : kNever;
   for (const Leaving& leaving : leaving_) next = std::min(next, leaving.until);
   return next;
 }
 
-void SnapshotReceiver::Impl::admit(Arrival& arrival) {
+void SnapshotReceiver::admit(Arrival& arrival) {
   auto socket = std::make_unique<SnapshotSocket>(std::move(arrival.socket),
                                                  std::move(arrival.already_read), kBeginLimits);
   if (sender_ && sender_->from != arrival.from) {
@@ -168,7 +102,7 @@ void SnapshotReceiver::Impl::admit(Arrival& arrival) {
   serve();
 }
 
-void SnapshotReceiver::Impl::serve() {
+void SnapshotReceiver::serve() {
   if (!sender_) return;
   const auto received = sender_->socket->receive();
   while (sender_ && !stopping_.load()) {
@@ -187,7 +121,7 @@ void SnapshotReceiver::Impl::serve() {
   if (!received || silent || !sender_->socket->send()) sender_.reset();
 }
 
-void SnapshotReceiver::Impl::take(Frame frame) {
+void SnapshotReceiver::take(Frame frame) {
   if (frame.kind != Frame::Kind::kWords)
     return refuse(kFinal, "received data that is not a snapshot");
   if (!sender_->begun) return begin(frame);
@@ -197,7 +131,7 @@ void SnapshotReceiver::Impl::take(Frame frame) {
   take_chunk(*chunk);
 }
 
-void SnapshotReceiver::Impl::begin(const Frame& frame) {
+void SnapshotReceiver::begin(const Frame& frame) {
   auto offer = decode_begin(frame.words);
   if (!offer) return refuse(kFinal, offer.error().message);
   sender_->begun = true;
@@ -221,7 +155,7 @@ void SnapshotReceiver::Impl::begin(const Frame& frame) {
   sender_->socket->out().append(encode_answer(SnapshotAnswer::kResume, folder_->position()));
 }
 
-void SnapshotReceiver::Impl::take_chunk(const SnapshotChunk& chunk) {
+void SnapshotReceiver::take_chunk(const SnapshotChunk& chunk) {
   if (!folder_) return refuse(kFinal, "received part of a snapshot that is already installed");
   const SnapshotPosition expected = folder_->position();
   if (folder_->complete() || chunk.position != expected) {
@@ -240,7 +174,7 @@ void SnapshotReceiver::Impl::take_chunk(const SnapshotChunk& chunk) {
       encode_answer(SnapshotAnswer::kAck, {expected.file, expected.offset + chunk.bytes.size()}));
 }
 
-void SnapshotReceiver::Impl::end(uint32_t crc) {
+void SnapshotReceiver::end(uint32_t crc) {
   if (!folder_ || !folder_->complete()) {
     return refuse(kFinal, "the snapshot ended before it was complete");
   }
@@ -255,7 +189,7 @@ void SnapshotReceiver::Impl::end(uint32_t crc) {
   sender_->socket->out().append(encode_installed());
 }
 
-Status SnapshotReceiver::Impl::verify_and_install() {
+Status SnapshotReceiver::verify_and_install() {
   if (Status synced = folder_->finish(); !synced) return synced;
   const raft::SnapshotMeta& meta = folder_->offer().meta;
   const auto state = options_.verify(path_);
@@ -272,7 +206,7 @@ Status SnapshotReceiver::Impl::verify_and_install() {
   return install_(path_, meta);
 }
 
-void SnapshotReceiver::Impl::refuse(std::string_view kind, const std::string& why) {
+void SnapshotReceiver::refuse(std::string_view kind, const std::string& why) {
   std::unique_ptr<SnapshotSocket> socket = std::move(sender_->socket);
   sender_.reset();
   if (kind == kFinal) discard();
@@ -280,15 +214,14 @@ void SnapshotReceiver::Impl::refuse(std::string_view kind, const std::string& wh
   leave(std::move(socket), fmt::format("{}{}", kind, why));
 }
 
-void SnapshotReceiver::Impl::leave(std::unique_ptr<SnapshotSocket> socket,
-                                   const std::string& line) {
+void SnapshotReceiver::leave(std::unique_ptr<SnapshotSocket> socket, const std::string& line) {
   socket->out().append(encode_error(line));
   if (leaving_.size() >= kLeavingMax) leaving_.erase(leaving_.begin());
   leaving_.push_back({std::move(socket), clock_.monotonic() + kFarewell});
   see_off();
 }
 
-void SnapshotReceiver::Impl::see_off() {
+void SnapshotReceiver::see_off() {
   std::erase_if(leaving_, [this](Leaving& leaving) {
     SnapshotSocket& socket = *leaving.socket;
     const bool had_line = socket.unsent();
@@ -300,28 +233,10 @@ void SnapshotReceiver::Impl::see_off() {
   });
 }
 
-void SnapshotReceiver::Impl::discard() {
+void SnapshotReceiver::discard() {
   if (folder_) options_.report(SnapshotArrival::kEnded);
   folder_.reset();
   SnapshotFolder::remove(path_);
-}
-
-SnapshotReceiver::SnapshotReceiver(std::string data_folder, Install install,
-                                   SnapshotReceiverOptions options)
-    : impl_(std::make_unique<Impl>(data_folder, std::move(install), std::move(options))) {}
-
-SnapshotReceiver::~SnapshotReceiver() = default;
-
-void SnapshotReceiver::receive(raft::NodeId from, net::Socket socket, std::string already_read) {
-  impl_->receive(from, std::move(socket), std::move(already_read));
-}
-
-bool SnapshotReceiver::is_receiving() const {
-  return impl_->is_receiving();
-}
-
-void SnapshotReceiver::stop() {
-  impl_->stop();
 }
 
 }  // namespace kvorum::peer

@@ -8,8 +8,13 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "base/mailbox.h"
+#include "base/published.h"
 #include "base/result.h"
+#include "base/stage_thread.h"
+#include "peer/cancellable_wait.h"
 #include "peer/network.h"
 #include "raft/types.h"
 #include "storage/store/store.h"
@@ -29,7 +34,7 @@ struct SnapshotSenderOptions {
   std::chrono::milliseconds backoff_max{2000};
 };
 
-class SnapshotSender {
+class SnapshotSender final : private Stage {
  public:
   // Called with the result: installed, or why not. Runs on the sender's thread, or during and after
   // stop() on the thread that calls send() or stop().
@@ -38,7 +43,7 @@ class SnapshotSender {
   using MayGoOn = std::function<Status()>;
 
   explicit SnapshotSender(Identity identity, SnapshotSenderOptions options = {});
-  ~SnapshotSender();
+  ~SnapshotSender() override { stop(); }
   SnapshotSender(const SnapshotSender&) = delete;
   SnapshotSender& operator=(const SnapshotSender&) = delete;
 
@@ -53,8 +58,26 @@ class SnapshotSender {
   void stop();
 
  private:
-  class Impl;
-  std::unique_ptr<Impl> impl_;
+  struct Order {
+    raft::NodeId to;
+    std::string address;
+    std::unique_ptr<storage::BackupSource> files;
+    raft::SnapshotMeta meta;
+    Done done;
+    MayGoOn may_go_on;
+  };
+
+  bool drain() override;
+  void carry_out(Order& order);
+  void fail_all();
+
+  const Identity identity_;
+  Published<Access> access_{std::make_shared<const Access>(identity_.access)};
+  const SnapshotSenderOptions options_;
+  CancellableWait wait_;
+  StageThread thread_{"snapshot-out", Pace::kYielding};
+  Mailbox<Order> mailbox_{size_t{1} << 20, thread_.waker()};
+  std::vector<Order> inbox_;
 };
 
 }  // namespace kvorum::peer

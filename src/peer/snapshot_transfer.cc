@@ -1,15 +1,14 @@
 #include "peer/snapshot_transfer.h"
 
 #include <poll.h>
-#include <sys/random.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "peer/handshake.h"
+#include "peer/proof.h"
 
 namespace kvorum::peer {
 
@@ -20,12 +19,7 @@ constexpr std::chrono::milliseconds kTurnMax{200};
 // A slow transfer uses smaller chunks, about ten per second, so that it is never silent for long.
 constexpr size_t kChunkBytesMin = 4096;
 constexpr uint64_t kChunksPerSecond = 10;
-
-std::string random_id() {
-  std::array<uint64_t, 2> bits{};
-  CHECK(getrandom(bits.data(), sizeof(bits), 0) == sizeof(bits), "getrandom failed");
-  return fmt::format("{:016x}{:016x}", bits[0], bits[1]);
-}
+constexpr size_t kIdDigits = 32;
 
 size_t chunk_bytes_at(uint64_t bytes_per_second) {
   if (bytes_per_second == 0) return kChunkBytesMax;
@@ -53,7 +47,7 @@ SnapshotTransfer::SnapshotTransfer(CancellableWait& wait, const Identity& identi
       to_(to),
       address_(std::move(address)),
       source_(source),
-      offer_{std::move(meta), random_id(), source.files()},
+      offer_{std::move(meta), random_nonce().substr(0, kIdDigits), source.files()},
       end_{offer_.files.size(), 0},
       chunk_bytes_(chunk_bytes_at(options.bytes_per_second)),
       marks_{Mark{normalized(offer_.files, {}), 0}} {}
