@@ -95,7 +95,6 @@ Answer Core::describe(const Words& words) {
                     self.peer_address));
   }
   if (is("identify")) return who;
-  if (is("members")) return links_text(links());
   if (is("instance")) return joiner_.instance();
   if (is("kind")) return self.replica ? "replica" : "learner";
   if (is("site")) return self.site;

@@ -20,8 +20,8 @@ namespace kvorum::identity {
 //   "instance"                 node id, and a random word for this process
 //   "kind"                     "replica" or "learner": how the node wants to join
 //   "site"                     its site
-//   "members"                  a line for each of the node's links: node id, peer address
-//   "meet" cluster id address  a line as for "identify", then "members"; tells who is asking
+//   "meet" cluster id address  a line as for "identify", then one for each of the node's links:
+//                              node id, peer address. Tells who is asking
 //   "add" ...                  replica/members/admin_request.h
 //   "standing", "promise" ..., "take-over" ...      promises.h
 //   "lineage" ..., "given-up" ...                   other_clusters.h
@@ -78,7 +78,7 @@ struct Introduction {
   std::vector<raft::Member> links;
 };
 Introduction parse_introduction(const std::string& text);
-// The answer to "members".
+// The end of the answer to "meet".
 std::string links_text(const std::vector<raft::Member>& links);
 
 }  // namespace kvorum::identity
