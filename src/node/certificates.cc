@@ -146,15 +146,9 @@ std::vector<Certificates::Expiry> Certificates::expiries() const {
   return found;
 }
 
-Certificates::Contexts Certificates::current() const {
-  const std::lock_guard lock(publishing_);
-  return contexts_;
-}
-
 void Certificates::publish(const Contexts& contexts) {
-  const std::lock_guard lock(publishing_);
-  if (contexts != contexts_) next_warning_unix_s_ = 0;
-  contexts_ = contexts;
+  if (contexts != current()) next_warning_unix_s_ = 0;
+  contexts_.store(std::make_shared<const Contexts>(contexts));
 }
 
 }  // namespace kvorum::server

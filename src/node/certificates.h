@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/published.h"
 #include "base/result.h"
 #include "config/config.h"
 #include "net/tls.h"
@@ -49,7 +50,7 @@ class Certificates {
     std::string error;  // of the last attempt
   };
 
-  Contexts current() const;
+  Contexts current() const { return *contexts_.load(); }
   void publish(const Contexts& contexts);
   void reload_if_changed(size_t use);
   void warn_of_expiries(int64_t now_unix_s) const;
@@ -60,9 +61,8 @@ class Certificates {
   int64_t next_warning_unix_s_ = 0;
   uint64_t reload_requests_ = 0;
 
-  // Only held to copy the pointers, so that no loop waits for a disk.
-  mutable std::mutex publishing_;
-  Contexts contexts_;
+  // Readers take no `loading_`, so that no loop waits for a disk.
+  Published<Contexts> contexts_{std::make_shared<const Contexts>()};
 };
 
 }  // namespace kvorum::server

@@ -18,6 +18,7 @@
 #include "net/signals.h"
 #include "node/audit/audit_log.h"
 #include "node/folder/damage_note.h"
+#include "node/folder/plain_file.h"
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_state.h"
 #include "node/peers/own_address.h"
@@ -55,8 +56,7 @@ Result<DataFolder> open_folder(const Config& config, const GoOnWaiting& go_on) {
   const std::string loading = loading_path(config.node.data_dir);
   const bool joins = !config.raft.join.empty() || config.raft.replica;
   const bool may_load = !joins && !config.redis.dir.empty();
-  std::error_code error;
-  if (!may_load && std::filesystem::exists(loading, error)) {
+  if (!may_load && path_exists(loading)) {
     return fail(
         "{} has only a part of the data of Redis: start the node alone and with --dir to load them "
         "again, or remove that folder",

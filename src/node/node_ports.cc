@@ -47,19 +47,14 @@ Status Node::open_listeners() {
     for (std::string host : config_.server.bind) {
       bool optional = host.starts_with('-');
       if (optional) host.erase(0, 1);
-      net::Address address;
-      address.host = host;
-      address.port = port;
-      Status opened = open(address);
+      Status opened = open({host, port, {}});
       if (opened) continue;
       if (!optional) return opened;
       log_info("not listening on {}: {}", host, opened.error().message);
     }
   }
   if (!config_.server.unix_socket.empty()) {
-    net::Address address;
-    address.path = config_.server.unix_socket;
-    if (Status opened = open(address); !opened) return opened;
+    if (Status opened = open({{}, 0, config_.server.unix_socket}); !opened) return opened;
   }
   if (listeners_.empty() && (!config_.embedded || config_.server.port != 0)) {
     return fail(

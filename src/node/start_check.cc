@@ -17,6 +17,7 @@
 #include "net/fd.h"
 #include "node/certificates.h"
 #include "node/folder/data_folder.h"
+#include "node/folder/plain_file.h"
 #include "node/peers/own_address.h"
 #include "node/ports/http_port.h"
 #include "replica/disk_watch.h"
@@ -62,10 +63,7 @@ MissingFolders folders_above(const std::string& file, const Config& config) {
 Status check_data_folder(const std::string& path) {
   return check_writable("node.data_dir", path, MissingFolders::kAreMade).and_then([&path] {
     // A start completes an interrupted takeover, which DataFolder::check() would refuse.
-    std::error_code error;
-    return std::filesystem::exists(path_of(path, identity::Save::File::kPlan), error)
-               ? ok()
-               : DataFolder::check(path);
+    return path_exists(path_of(path, identity::Save::File::kPlan)) ? ok() : DataFolder::check(path);
   });
 }
 
@@ -187,8 +185,7 @@ Status fit_to_disk(Config& config) {
   const uint64_t reserve = replica::reserve_bytes_for(disk, 0, min_free);
   const uint64_t needed =
       config.given.min_free_bytes ? min_free + reserve + kOwnBytesMin : kDiskBytesMin;
-  std::error_code error;
-  if (disk.total >= needed || std::filesystem::exists(folder + "/identity", error)) return ok();
+  if (disk.total >= needed || path_exists(folder + "/identity")) return ok();
   return fail("the disk of {} has {} MiB, but a node needs {} MiB{}: use a larger disk", folder,
               disk.total >> 20, (needed + (1 << 20) - 1) >> 20,
               config.given.min_free_bytes ? " with this storage.min_free_bytes" : "");

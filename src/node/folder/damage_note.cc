@@ -42,13 +42,6 @@ std::string start_of_note(const DataFolder& folder) {
   return start;
 }
 
-Status remove_mark(const std::string& path) {
-  std::error_code error;
-  std::filesystem::remove(path, error);
-  if (error) return fail("can't remove {}: {}", path, error.message());
-  return ok();
-}
-
 }  // namespace
 
 std::string damage_note_path(const DataFolder& folder) {
@@ -104,29 +97,27 @@ Status give_up_entries(const DataFolder& folder, raft::Index spared) {
 }
 
 bool is_damage_known(const DataFolder& folder) {
-  std::error_code error;
-  return std::filesystem::exists(known_damage_path(folder), error);
+  return path_exists(known_damage_path(folder));
 }
 
 Status set_damage_known(const DataFolder& folder, bool known) {
   const std::string path = known_damage_path(folder);
-  return known ? write_mark(path, "see the node's log") : remove_mark(path);
+  return known ? write_mark(path, "see the node's log") : remove_if_there(path);
 }
 
 Status postpone_rebuild(const DataFolder& folder) {
   static_cast<void>(set_damage_known(folder, true));
-  return remove_mark(damage_note_path(folder));
+  return remove_if_there(damage_note_path(folder));
 }
 
 Status forget_damage(const DataFolder& folder) {
   return set_damage_known(folder, false).and_then([&] {
-    return remove_mark(damage_note_path(folder));
+    return remove_if_there(damage_note_path(folder));
   });
 }
 
 bool has_damage_note(const DataFolder& folder) {
-  std::error_code error;
-  return std::filesystem::exists(damage_note_path(folder), error);
+  return path_exists(damage_note_path(folder));
 }
 
 // The node needs its log and its applied state, so that it keeps its vote and what it has
@@ -135,11 +126,7 @@ bool can_be_rebuilt(const DataFolder& folder) {
   const Result<InspectedState> state =
       inspect_stored_state(folder, storage::Inspection::kOnlyState);
   if (!state) return false;
-  raft::Configuration newest = *state->checkpoint.configuration;
-  for (const raft::EntryPtr& entry : state->log.entries) {
-    if (entry->kind != raft::EntryKind::kConfiguration) continue;
-    if (raft::Configuration logged; raft::decode(entry->data, logged)) newest = std::move(logged);
-  }
+  const raft::Configuration newest = end_of(state->checkpoint, state->log).configuration;
   return std::ranges::any_of(newest.voters, [&](raft::NodeId id) { return id != folder.node(); });
 }
 

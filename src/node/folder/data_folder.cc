@@ -25,6 +25,7 @@
 #include "base/replace_file.h"
 #include "identity/cluster_id.h"
 #include "node/folder/plain_file.h"
+#include "peer/proof.h"
 #include "storage/store/store_folder.h"
 #include "storage/store/stored_level.h"
 
@@ -96,8 +97,7 @@ Status check_not_of_redis(const std::string& path) {
 }
 
 Status check_not_a_backup(const std::string& path) {
-  std::error_code error;
-  if (std::filesystem::exists(path + "/manifest", error)) {
+  if (path_exists(path + "/manifest")) {
     return fail(
         "{0} is a backup, not a data folder: 'kvorum restore {0} --data-dir <new folder>' "
         "makes one from it",
@@ -165,10 +165,7 @@ uint64_t random_u64() {
 }
 
 std::string random_hex(size_t digits) {
-  std::string text;
-  while (text.size() < digits) text += fmt::format("{:016x}", random_u64());
-  text.resize(digits);
-  return text;
+  return peer::random_nonce().substr(0, digits);
 }
 
 // The child of a fork() may have the file too, so closing it would not release the lock.
@@ -190,8 +187,7 @@ Result<DataFolder> DataFolder::lock(const std::string& path) {
 }
 
 Status DataFolder::check(const std::string& path) {
-  std::error_code error;
-  if (std::filesystem::exists(path + "/identity", error)) {
+  if (path_exists(path + "/identity")) {
     return inspect(path).map([](const DataFolder&) {});
   }
   return check_not_of_redis(path).and_then([&] { return check_not_a_backup(path); });
@@ -292,10 +288,7 @@ Status DataFolder::read_identity(const std::string& text) {
 Status DataFolder::set_divergence(const std::string& how) {
   divergence_ = how;
   if (!how.empty()) return replace_file(divergence_path(), how + "\n");
-  std::error_code error;
-  std::filesystem::remove(divergence_path(), error);
-  if (error) return fail("can't remove {}: {}", divergence_path(), error.message());
-  return ok();
+  return remove_if_there(divergence_path());
 }
 
 // Only the file's time tells how much of a promise is left.

@@ -134,7 +134,7 @@ inline std::string loading_path(const std::string& folder) {
 
 // A random number from the operating system.
 uint64_t random_u64();
-// `digits` random hexadecimal digits.
+// `digits` random hexadecimal digits, at most 64.
 std::string random_hex(size_t digits);
 
 }  // namespace kvorum::server

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <utility>
 
 namespace kvorum::server {
@@ -19,6 +20,18 @@ Result<net::Fd> open_plain_file(const std::string& path, int flags, mode_t mode)
     return fail("{} is not a plain file, but a link or something else: remove it", path);
   }
   return fail("can't open {}: {}", path, net::errno_text(errno));
+}
+
+bool path_exists(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::exists(path, error);
+}
+
+Status remove_if_there(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove(path, error);
+  if (error) return fail("can't remove {}: {}", path, error.message());
+  return ok();
 }
 
 }  // namespace kvorum::server

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/feature_level.h"
+#include "identity/new_cluster.h"
 #include "raft/configuration.h"
 #include "storage/store/store_folder.h"
 
@@ -65,25 +66,11 @@ raft::Recovered recovered_from(storage::WalRecovery wal, const storage::AppliedS
   return recovered;
 }
 
-namespace {
-
-size_t newest_members(const raft::Recovered& recovered, const storage::AppliedState& state) {
-  size_t members = state.configuration->members.size();
-  for (const raft::EntryPtr& entry : recovered.entries) {
-    raft::Configuration configuration;
-    if (entry->kind != raft::EntryKind::kConfiguration) continue;
-    if (raft::decode(entry->data, configuration)) members = configuration.members.size();
-  }
-  return members;
-}
-
-}  // namespace
-
 raft::Index known_committed(const raft::Recovered& recovered, const storage::AppliedState& state) {
   if (recovered.entries.empty()) return state.applied.index;
-  const raft::Index last = recovered.entries.back()->id.index;
-  if (newest_members(recovered, state) <= 1) return last;
-  return std::min(last, std::max(state.applied.index, recovered.hard_state.commit));
+  const identity::LogEnd end = identity::end_of_log(recovered.snapshot, recovered.entries, {});
+  if (end.configuration.members.size() <= 1) return end.last.index;
+  return std::min(end.last.index, std::max(state.applied.index, recovered.hard_state.commit));
 }
 
 std::vector<raft::EntryPtr> entries_up_to(const raft::Recovered& recovered, raft::Index last) {

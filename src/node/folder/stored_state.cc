@@ -74,6 +74,11 @@ bool continues(const storage::WalRecovery& log, raft::EntryId applied) {
   return log.compacted_term == raft::Term() || log.compacted_term == applied.term;
 }
 
+identity::LogEnd end_of(const storage::AppliedState& applied, const storage::WalRecovery& log) {
+  return identity::end_of_log({applied.applied, applied.stamp, *applied.configuration}, log.entries,
+                              log.hard_state.term);
+}
+
 storage::StoreOptions store_options(const DataFolder& folder, const Config& config) {
   storage::StoreOptions options;
   options.folder = folder.store_path();

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "config/config.h"
+#include "identity/new_cluster.h"
 #include "node/folder/data_folder.h"
 #include "storage/files/file_system.h"
 #include "storage/store/frozen_store.h"
@@ -26,6 +27,8 @@ struct StoredState {
 // Whether the entries of `log` follow the store's last entry. They do not after a crash between the
 // two steps of installing a snapshot.
 bool continues(const storage::WalRecovery& log, raft::EntryId applied);
+
+identity::LogEnd end_of(const storage::AppliedState& applied, const storage::WalRecovery& log);
 
 storage::StoreOptions store_options(const DataFolder& folder, const Config& config);
 

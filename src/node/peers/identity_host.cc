@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <system_error>
+#include <variant>
 
 #include "base/check.h"
 #include "base/replace_file.h"
@@ -22,20 +23,18 @@ constexpr std::chrono::seconds kLeaderHeardWithin{2};
 IdentityHost::IdentityHost(identity::Options options, identity::Stored stored, Parts parts)
     : parts_(std::move(parts)),
       folder_(options.folder),
-      core_(std::move(options), std::move(stored)) {
-  thread_.host(*this);
-}
+      core_(std::move(options), std::move(stored)) {}
 
 bool IdentityHost::start(replica::RaftStage& raft) {
   raft_ = &raft;
   post([](identity::Core& core) { core.look(); });
   files_.thread.start();
-  thread_.start();
+  tasks_.thread.start();
   return !read([](const identity::Core& core) { return core.is_stopping(); });
 }
 
 void IdentityHost::stop() {
-  thread_.stop();
+  tasks_.thread.stop();
   files_.thread.stop();
   questions_.clear();
 }
@@ -51,7 +50,11 @@ void IdentityHost::tell(const Input& input) {
   const std::lock_guard lock(mutex_);
   core_.set_trust(parts_.trust());
   input(core_);
-  for (identity::Action& action : core_.take_actions()) mailbox_.post(std::move(action));
+  for (identity::Action& action : core_.take_actions()) {
+    tasks_.work.post([this, due = std::move(action)]() mutable {
+      std::visit([this](auto& each) { this->carry_out(each); }, due);
+    });
+  }
   if (std::vector<raft::Member> links = core_.links(); links != links_) {
     links_ = std::move(links);
     parts_.network.post_members(links_);
@@ -85,13 +88,6 @@ void IdentityHost::post_outcome(identity::Ticket ticket, identity::Answer outcom
   });
 }
 
-bool IdentityHost::drain() {
-  std::vector<Task> tasks;
-  if (!mailbox_.drain(tasks)) return false;
-  for (Task& task : tasks) std::visit([this](auto& each) { this->handle(each); }, task);
-  return true;
-}
-
 identity::Facts IdentityHost::facts_with(const raft::CoreStatus& status) const {
   const replica::NodeState& state = parts_.state;
   identity::Facts facts{clock_.monotonic(), clock_.wall_ms()};
@@ -113,28 +109,20 @@ identity::Facts IdentityHost::facts_with(const raft::CoreStatus& status) const {
   return facts;
 }
 
-void IdentityHost::handle(Input& input) {
-  raft_->post(
-      replica::RaftStage::Inspect{[this, input = std::move(input)](const raft::CoreStatus& status) {
-        mailbox_.post(Observed{facts_with(status), input});
-      }});
-}
-
-void IdentityHost::handle(Observed& observed) {
-  tell([&observed](identity::Core& core) {
-    core.observe(std::move(observed.facts));
-    observed.input(core);
+void IdentityHost::post(Input input) {
+  tasks_.work.post([this, input = std::move(input)] {
+    raft_->post(replica::RaftStage::Inspect{
+        [this, input](const raft::CoreStatus& status) { observe(status, input); }});
   });
 }
 
-void IdentityHost::handle(Answered& answered) {
-  questions_.erase(answered.ticket);
-  post_outcome(answered.ticket, std::move(answered.answer));
-  begin_questions();
-}
-
-void IdentityHost::handle(identity::Action& action) {
-  std::visit([this](auto& each) { this->carry_out(each); }, action);
+void IdentityHost::observe(const raft::CoreStatus& status, const Input& input) {
+  tasks_.work.post([this, facts = facts_with(status), input]() mutable {
+    tell([&](identity::Core& core) {
+      core.observe(std::move(facts));
+      input(core);
+    });
+  });
 }
 
 void IdentityHost::carry_out(identity::Ask& ask) {
@@ -142,14 +130,21 @@ void IdentityHost::carry_out(identity::Ask& ask) {
   begin_questions();
 }
 
+void IdentityHost::ask_and_wait(const identity::Ask& ask) {
+  tasks_.work.post([this, ticket = ask.ticket, answer = parts_.asker.ask(ask)] {
+    questions_.erase(ticket);
+    post_outcome(ticket, answer);
+    begin_questions();
+  });
+}
+
 void IdentityHost::begin_questions() {
   for (; !questions_due_.empty() && questions_.size() < kQuestionsAtOnceMax;
        questions_due_.pop_front()) {
     const identity::Ask& ask = questions_due_.front();
     try {
-      questions_.emplace(ask.ticket, std::async(std::launch::async, [this, ask] {
-                           mailbox_.post(Answered{ask.ticket, parts_.asker.ask(ask)});
-                         }));
+      questions_.emplace(ask.ticket,
+                         std::async(std::launch::async, [this, ask] { ask_and_wait(ask); }));
     } catch (const std::system_error& error) {
       post_outcome(ask.ticket, identity::answer_of(
                                    false, fmt::format("can't start a thread: {}", error.what())));
@@ -188,7 +183,7 @@ void IdentityHost::carry_out(identity::Save& save) {
   });
 }
 
-bool IdentityHost::Files::drain() {
+bool IdentityHost::Worker::drain() {
   std::vector<std::function<void()>> due;
   if (!work.drain(due)) return false;
   for (const std::function<void()>& each : due) each();

@@ -11,7 +11,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/mailbox.h"
@@ -30,7 +29,7 @@ struct Endings {
   std::function<void(std::optional<identity::Identity>)> restart;  // see identity::Restart
 };
 
-class IdentityHost final : private Stage {
+class IdentityHost {
  public:
   struct Parts {
     const replica::NodeState& state;
@@ -43,7 +42,7 @@ class IdentityHost final : private Stage {
   using Input = std::function<void(identity::Core&)>;
 
   IdentityHost(identity::Options options, identity::Stored stored, Parts parts);
-  ~IdentityHost() override { stop(); }
+  ~IdentityHost() { stop(); }
 
   // Returns false if the node must stop instead.
   bool start(replica::RaftStage& raft);
@@ -60,7 +59,7 @@ class IdentityHost final : private Stage {
     return read(core_);
   }
   // These run later, with fresh facts.
-  void post(Input input) { mailbox_.post(std::move(input)); }
+  void post(Input input);
   // Runs `work` on the thread that writes the files.
   void post_file_work(std::function<void()> work) { files_.work.post(std::move(work)); }
   void post_question(identity::Words words, replica::AdminDone answer);
@@ -68,34 +67,21 @@ class IdentityHost final : private Stage {
   void post_takeover(identity::TakeoverRequest request, TakeoverDone done);
 
  private:
-  struct Observed {
-    identity::Facts facts;
-    Input input;
-  };
-  struct Answered {
-    identity::Ticket ticket = 0;
-    identity::Answer answer;
-  };
-  using Task = std::variant<Input, Observed, Answered, identity::Action>;
-
-  class Files final : public Stage {
+  class Worker final : public Stage {
    public:
-    Files() { thread.host(*this); }
+    explicit Worker(std::string name) : thread(std::move(name)) { thread.host(*this); }
     bool drain() override;
 
-    StageThread thread{"identity-files"};
+    StageThread thread;
     Mailbox<std::function<void()>> work{kUnboundedMailbox, thread.waker()};
   };
 
-  bool drain() override;
+  void observe(const raft::CoreStatus& status, const Input& input);
   identity::Facts facts_with(const raft::CoreStatus& status) const;
   void post_outcome(identity::Ticket ticket, identity::Answer outcome);
   void begin_questions();
+  void ask_and_wait(const identity::Ask& ask);
 
-  void handle(Input& input);
-  void handle(Observed& observed);
-  void handle(Answered& answered);
-  void handle(identity::Action& action);
   void carry_out(identity::Ask& ask);
   void carry_out(identity::Change& change);
   void carry_out(identity::Save& save);
@@ -114,10 +100,9 @@ class IdentityHost final : private Stage {
   identity::Core core_;
   std::vector<raft::Member> links_;  // those that the network has been told
 
-  StageThread thread_{"identity"};
   // A few tasks for each client and each connection that waits.
-  Mailbox<Task> mailbox_{kUnboundedMailbox, thread_.waker()};
-  Files files_;
+  Worker tasks_{"identity"};
+  Worker files_{"identity-files"};
   // Only the thread uses the rest.
   identity::Ticket last_ticket_ = 0;
   std::map<identity::Ticket, replica::AdminDone> replies_;

@@ -14,6 +14,7 @@
 #include "identity/other_clusters.h"
 #include "node/folder/damage_note.h"
 #include "node/folder/data_folder.h"
+#include "node/folder/plain_file.h"
 #include "node/folder/stored_state.h"
 #include "node/peers/generated_secret.h"
 #include "peer/network.h"
@@ -31,11 +32,6 @@ constexpr std::chrono::milliseconds kSilenceTimeout{1000};
 using identity::LogEnd;
 using identity::Origin;
 using identity::TakeoverPlan;
-
-LogEnd end_of(const storage::AppliedState& applied, const storage::WalRecovery& log) {
-  return identity::end_of_log({applied.applied, applied.stamp, *applied.configuration}, log.entries,
-                              log.hard_state.term);
-}
 
 // A member that still runs would continue the old cluster, or could do so together with this one.
 Status require_silence(const std::vector<raft::Member>& others) {
@@ -93,14 +89,10 @@ class LeavingFolder final : public identity::Survivor {
  private:
   Status save(const identity::Identity& identity) override {
     // A copy must not have the key to the cluster that it was made from.
-    const std::string secret = kept_secret_path(folder_.path());
-    std::error_code error;
-    if (identity.detached) std::filesystem::remove(secret, error);
-    if (error) return fail("can't remove {}: {}", secret, error.message());
+    if (Status s = identity.detached ? remove_if_there(kept_secret_path(folder_.path())) : ok(); !s)
+      return s;
     if (Status saved = folder_.save_identity(identity); !saved) return saved;
-    const std::string stopped = path_of(folder_.path(), identity::Save::File::kStopped);
-    std::filesystem::remove(stopped, error);
-    return error ? fail("can't remove {}: {}", stopped, error.message()) : ok();
+    return remove_if_there(path_of(folder_.path(), identity::Save::File::kStopped));
   }
 
   // Closes the store and the log.
@@ -208,8 +200,7 @@ Status take_over(DataFolder& folder, const Config& config, const TakeoverPlan& p
 
 Status finish_takeover(const Config& config) {
   const std::string path = path_of(config.node.data_dir, identity::Save::File::kPlan);
-  std::error_code error;
-  if (!std::filesystem::exists(path, error)) return ok();
+  if (!path_exists(path)) return ok();
   Result<DataFolder> folder = DataFolder::open_existing(config.node.data_dir);
   if (!folder) return tl::unexpected(folder.error());
   const Result<std::string> text = config::read_file(path);
@@ -223,8 +214,7 @@ Status finish_takeover(const Config& config) {
       return fail("taking over: {}", taken.error().message);
     if (!taken) log_error("the takeover has changed no data: {}", taken.error().message);
   }
-  std::filesystem::remove(path, error);
-  if (error) return fail("can't remove {}: {}", path, error.message());
+  if (Status removed = remove_if_there(path); !removed) return removed;
   return storage::sync_path(folder->path());
 }
 
@@ -260,8 +250,7 @@ Result<std::string> force_new_cluster(const Config& config, const command::Comma
   DataFolder& folder = survivor->folder;
   TakeoverPlan alone{folder.cluster(), folder.node(), "", {folder.node()}};
   // The folder knows of a cluster with newer data, which must not be stopped for this one.
-  std::error_code error;
-  if (!std::filesystem::exists(path_of(folder.path(), identity::Save::File::kStopped), error)) {
+  if (!path_exists(path_of(folder.path(), identity::Save::File::kStopped))) {
     alone.decided_at = SystemClock().wall_ms();
   }
   Result<std::string> history =
