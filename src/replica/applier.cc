@@ -39,6 +39,17 @@ void publish_history(NodeState& state, const storage::HistoryState& history) {
   state.history_last_change.store(history.last.change, std::memory_order_relaxed);
 }
 
+template <class Value>
+Value read_until_it_succeeds(storage::Writer& writer, Value (*read)(storage::View&)) {
+  for (;;) {
+    storage::Transaction& transaction = writer.begin();
+    Value value = read(transaction);
+    const bool failed = transaction.failed();
+    transaction.rollback();
+    if (!failed) return value;
+  }
+}
+
 bool is_check(const raft::Entry& entry) {
   return entry.kind == raft::EntryKind::kCommands && command::check_of(entry.data).has_value();
 }
@@ -200,7 +211,7 @@ void Applier::install(Install& request) {
     return raft_->post(RaftStage::NotInstalled{replaced.error().message, std::move(request.done)});
   }
   CHECK(replaced->applied == snapshot.meta.last, "the snapshot is not what it was said to be");
-  Published after = published_of_store();
+  Published after = read_until_it_succeeds(*writer_, published_of);
   if (command::AuditRecorder* audit = executor_.audit()) {
     audit->jumped({after.index.value(), after.items_done}, clock_.wall_ms(), after.history.last,
                   "this node has received a snapshot");
@@ -402,24 +413,8 @@ bool Applier::records_all() const {
          !state_.has_cache.load(std::memory_order_relaxed);
 }
 
-Applier::Published Applier::published_of_store() {
-  for (;;) {
-    storage::Transaction& transaction = writer_->begin();
-    Published published = published_of(transaction);
-    const bool failed = transaction.failed();
-    transaction.rollback();
-    if (!failed) return published;
-  }
-}
-
 TermHistory Applier::stored_terms() {
-  for (;;) {
-    storage::Transaction& transaction = writer_->begin();
-    TermHistory terms = TermHistory::read(transaction);
-    const bool failed = transaction.failed();
-    transaction.rollback();
-    if (!failed) return terms;
-  }
+  return read_until_it_succeeds(*writer_, TermHistory::read);
 }
 
 command::Executed Applier::execute(const CommittedEntry& committed,

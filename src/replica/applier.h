@@ -179,7 +179,6 @@ class Applier final : public Stage {
   void note_pace(Monotonic elapsed);
   void note_slow(const CommittedEntry& committed, Monotonic elapsed);
   static Published published_of(storage::View& view);
-  Published published_of_store();
   void publish(const Published& after);
   bool records_all() const;
   void hand_out(LiveEvents live);

@@ -29,10 +29,11 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
       // Client loops limit what they have in flight, and the core refuses proposals beyond a limit.
       mailbox_(kUnboundedMailbox, waker),
       ticks_(options_, clock.monotonic()),
-      large_(core_, ticks_, state, peers),
+      context_{core_, options_, ticks_, clock, state, clients, peers},
+      large_(context_),
       time_(core_, clock, state.cluster_time,
             [this](raft::NodeId to, Note note) { peers_.tell(to, std::move(note)); }),
-      divergence_(core_, ticks_, state, peers),
+      divergence_(context_),
       administration_(
           core_,
           [this](raft::NodeId leader, peer::Request request) {
@@ -45,19 +46,19 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
                      [this](raft::NodeId leader, peer::Request note) {
                        peers_.send(leader, std::move(note));
                      }),
-      lack_of_room_(core_, ticks_, state, disk_handover_, divergence_, peers),
+      lack_of_room_(context_, disk_handover_, divergence_),
       links_(core_, state, peers),
       incarnations_(core_, incarnation, peers),
-      writes_(core_, incarnation.number, options_, state, ticks_, large_, time_, clients, peers),
-      grace_(core_, options_, ticks_, state, time_, writes_.order()),
-      space_(core_, ticks_, state, peers),
-      users_(core_, ticks_, state, peers),
-      tail_(core_, state, peers),
-      maintenance_(core_, options_, state, time_, writes_.order(), space_),
-      polls_(core_, incarnation.number, ticks_, state, clients, peers),
-      reads_(core_, options_, ticks_, clock, state, time_, polls_, clients),
-      status_(core_, ticks_, clock, state, time_, writes_, reads_, administration_),
-      store_checks_(core_, incarnation.number, ticks_, state.scrub, peers) {
+      writes_(context_, incarnation.number, large_, time_),
+      grace_(context_, time_, writes_.order()),
+      space_(context_),
+      users_(context_),
+      tail_(context_),
+      maintenance_(context_, time_, writes_.order(), space_),
+      polls_(context_, incarnation.number),
+      reads_(context_, time_, polls_),
+      status_(context_, time_, writes_, reads_, administration_),
+      store_checks_(context_, incarnation.number) {
   set_options();
   links_.update();
   if (incarnation.previous != 0 && core_.configuration().members.size() > 1) {
@@ -253,15 +254,8 @@ void RaftStage::handle(NotInstalled& message) {
 }
 
 void RaftStage::handle(Checked& message) {
-  const bool leads = core_.role() == raft::Role::kLeader;
-  if (message.is_busy) {
-    if (leads) return administration_.reported(core_.leader(), busy_report(message.index));
-    return peers_.tell(core_.leader(), busy_report(message.index));
-  }
-  if (leads) {
-    return administration_.checked_here(message.index, message.hash, std::move(message.next));
-  }
-  peers_.tell(core_.leader(), check_report(message.index, message.hash));
+  const auto hash = message.is_busy ? std::nullopt : std::optional(message.hash);
+  administration_.checked_here(message.index, hash, std::move(message.next));
 }
 
 void RaftStage::handle(Receiving&) {

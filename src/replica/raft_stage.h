@@ -20,6 +20,7 @@
 #include "replica/consensus/leader_maintenance.h"
 #include "replica/consensus/options.h"
 #include "replica/consensus/read_requests.h"
+#include "replica/consensus/stage_part.h"
 #include "replica/consensus/status_publisher.h"
 #include "replica/consensus/tail_notes.h"
 #include "replica/consensus/ticks.h"
@@ -216,6 +217,7 @@ class RaftStage final : public Stage {
   std::vector<Message> inbox_;
 
   Ticks ticks_;
+  const StageContext context_;
   LargeWork large_;
   ClusterTime time_;
   Divergence divergence_;

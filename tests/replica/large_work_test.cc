@@ -40,7 +40,9 @@ class LargeWorkTest : public testing::Test {
   Ticks ticks_{options_, now_};
   NodeState state_;
   NoPeers peers_;
-  LargeWork work_{core_, ticks_, state_, peers_};
+  ManualClock clock_;
+  NoClients clients_;
+  LargeWork work_{StageContext{core_, options_, ticks_, clock_, state_, clients_, peers_}};
 };
 
 TEST_F(LargeWorkTest, ExcusesAMessageOnlyWhileItsPiecesArrive) {

@@ -68,7 +68,8 @@ class ReadPollsTest : public testing::Test, public NoClients, public NoPeers {
   raft::Core core_ = new_member();
   Ticks ticks_{options_, now_};
   NodeState state_;
-  ReadPolls polls_{core_, 7, ticks_, state_, *this, *this};
+  ManualClock clock_;
+  ReadPolls polls_{StageContext{core_, options_, ticks_, clock_, state_, *this, *this}, 7};
   std::vector<std::pair<uint64_t, uint64_t>> grants_;
   std::map<uint64_t, std::vector<std::string>> sent_;
 };

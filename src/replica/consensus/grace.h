@@ -5,19 +5,16 @@
 
 #include <optional>
 
-#include "raft/core.h"
 #include "replica/consensus/batch_order.h"
 #include "replica/consensus/cluster_time.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class Grace {
+class Grace : private ActingPart {
  public:
-  Grace(raft::Core& core, const RaftStageOptions& options, const Ticks& ticks, NodeState& state,
-        const ClusterTime& time, const BatchOrder& order)
-      : core_(core), options_(options), ticks_(ticks), state_(state), time_(time), order_(order) {}
+  Grace(const StageContext& stage, const ClusterTime& time, const BatchOrder& order)
+      : ActingPart(stage), time_(time), order_(order) {}
 
   // Call this after anything that may change the term, the role or the time, before any proposal.
   void advance();
@@ -36,10 +33,6 @@ class Grace {
   Monotonic length_for(Monotonic outage) const;
   bool propose(Monotonic outage);
 
-  raft::Core& core_;
-  const RaftStageOptions& options_;
-  const Ticks& ticks_;
-  NodeState& state_;
   const ClusterTime& time_;
   const BatchOrder& order_;
 

@@ -31,9 +31,6 @@ constexpr std::chrono::seconds kUpToDateFor{1};
 
 }  // namespace
 
-LargeWork::LargeWork(raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers)
-    : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
-
 void LargeWork::receiving() {
   if (ticks_.now() >= piece_until_tick_) receiving_from_tick_ = ticks_.after(kUnexcused);
   piece_until_tick_ = ticks_.after(kUnexcused);

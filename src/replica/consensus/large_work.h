@@ -9,16 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class LargeWork {
+class LargeWork : private ActingPart {
  public:
-  LargeWork(raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers);
+  explicit LargeWork(const StageContext& stage) : ActingPart(stage) {}
 
   // Like Ticks::now(), but it stands still during large work.
   uint64_t patient_tick() const { return ticks_.now() - excused_ticks_; }
@@ -42,12 +39,6 @@ class LargeWork {
   bool executes();
   void tell();
   void stay_ready();
-
-  raft::Core& core_;
-  const Ticks& ticks_;
-  NodeState& state_;
-  PeerGateway& peers_;
-  const raft::NodeId self_;
 
   Sample sample_;
   bool executes_ = false;     // between the last two samples

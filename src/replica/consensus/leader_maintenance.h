@@ -4,21 +4,19 @@
 
 #include <optional>
 
-#include "raft/core.h"
 #include "replica/consensus/batch_order.h"
 #include "replica/consensus/cluster_time.h"
-#include "replica/consensus/options.h"
 #include "replica/consensus/space_reports.h"
-#include "replica/node_state.h"
+#include "replica/consensus/stage_part.h"
 #include "storage/store/store.h"
 
 namespace kvorum::replica {
 
-class LeaderMaintenance {
+class LeaderMaintenance : private ActingPart {
  public:
-  LeaderMaintenance(raft::Core& core, const RaftStageOptions& options, const NodeState& state,
-                    const ClusterTime& time, const BatchOrder& order, SpaceReports& space)
-      : core_(core), options_(options), state_(state), time_(time), order_(order), space_(space) {}
+  LeaderMaintenance(const StageContext& stage, const ClusterTime& time, const BatchOrder& order,
+                    SpaceReports& space)
+      : ActingPart(stage), time_(time), order_(order), space_(space) {}
 
   // Proposes an entry if one is needed and allowed.
   void propose();
@@ -34,9 +32,6 @@ class LeaderMaintenance {
  private:
   bool has_due() const;
 
-  raft::Core& core_;
-  const RaftStageOptions& options_;
-  const NodeState& state_;
   const ClusterTime& time_;
   const BatchOrder& order_;
   SpaceReports& space_;

@@ -22,17 +22,6 @@ constexpr std::chrono::milliseconds kPolledWaitMax{5000};
 
 }  // namespace
 
-ReadPolls::ReadPolls(const raft::Core& core, uint64_t incarnation, const Ticks& ticks,
-                     const NodeState& state, ClientGateway& clients, PeerGateway& peers)
-    : core_(core),
-      incarnation_(incarnation),
-      ticks_(ticks),
-      state_(state),
-      clients_(clients),
-      peers_(peers),
-      self_(core.status().id),
-      recovered_(core.status().last.index) {}
-
 void ReadPolls::granted(uint32_t loop, uint64_t context, raft::Index index) {
   if (index.value() > state_.applied_index.load()) {
     reads_.push_back({loop, context, index, ticks_.now()});
@@ -48,7 +37,10 @@ raft::Index ReadPolls::visible(raft::Index known_configuration) const {
 
 void ReadPolls::advance() {
   highest_configuration_ = std::max(highest_configuration_, core_.configuration_index());
-  if (poll_ && ticks_.now() > poll_->began_tick + ticks_.of(kPollTimeout)) give_up();
+  if (poll_ && ticks_.now() > poll_->began_tick + ticks_.of(kPollTimeout)) {
+    reads_.insert(reads_.begin(), poll_->reads.begin(), poll_->reads.end());
+    poll_.reset();
+  }
   if (reads_.empty()) return;
   const raft::Index applied(state_.applied_index.load());
   std::erase_if(reads_, [&](const Read& read) {
@@ -97,11 +89,6 @@ void ReadPolls::answered(raft::NodeId from, raft::Index visible) {
     if (poll_->visible >= read.index) continue;
     clients_.read_granted(read.loop, read.context, true, poll_->visible);
   }
-  poll_.reset();
-}
-
-void ReadPolls::give_up() {
-  if (poll_) reads_.insert(reads_.begin(), poll_->reads.begin(), poll_->reads.end());
   poll_.reset();
 }
 

@@ -11,18 +11,14 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
-#include "replica/stage_messages.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class ReadPolls {
+class ReadPolls : private ReadingPart {
  public:
-  ReadPolls(const raft::Core& core, uint64_t incarnation, const Ticks& ticks,
-            const NodeState& state, ClientGateway& clients, PeerGateway& peers);
+  ReadPolls(const StageContext& stage, uint64_t incarnation)
+      : ReadingPart(stage), incarnation_(incarnation), recovered_(core_.status().last.index) {}
 
   // A client loop was given this read index for LEASE reads.
   void granted(uint32_t loop, uint64_t context, raft::Index index);
@@ -48,15 +44,8 @@ class ReadPolls {
   raft::Index visible(raft::Index known_configuration) const;
   void begin();
   void answered(raft::NodeId from, raft::Index visible);
-  void give_up();
 
-  const raft::Core& core_;
   const uint64_t incarnation_;
-  const Ticks& ticks_;
-  const NodeState& state_;
-  ClientGateway& clients_;
-  PeerGateway& peers_;
-  const raft::NodeId self_;
 
   const raft::Index recovered_;        // an earlier run may have applied its whole log
   raft::Index highest_configuration_;  // even if it was never committed, it may have had members

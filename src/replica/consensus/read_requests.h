@@ -6,28 +6,16 @@
 #include <deque>
 #include <optional>
 
-#include "raft/core.h"
 #include "replica/consensus/cluster_time.h"
 #include "replica/consensus/read_polls.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/stage_messages.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class ReadRequests {
+class ReadRequests : private ActingPart {
  public:
-  ReadRequests(raft::Core& core, const RaftStageOptions& options, const Ticks& ticks,
-               const Clock& clock, NodeState& state, ClusterTime& time, ReadPolls& polls,
-               ClientGateway& clients)
-      : core_(core),
-        options_(options),
-        ticks_(ticks),
-        clock_(clock),
-        state_(state),
-        time_(time),
-        polls_(polls),
-        clients_(clients) {}
+  ReadRequests(const StageContext& stage, ClusterTime& time, ReadPolls& polls)
+      : ActingPart(stage), time_(time), polls_(polls) {}
 
   // `loop` gets the answer together with `context`. With `lease`, the leader lease is sufficient.
   void ask(std::optional<uint32_t> loop, uint64_t context, bool lease);
@@ -64,14 +52,8 @@ class ReadRequests {
   void ask_for_freshness();
   raft::Index with_grace(raft::Index index) const;
 
-  raft::Core& core_;
-  const RaftStageOptions& options_;
-  const Ticks& ticks_;
-  const Clock& clock_;
-  NodeState& state_;
   ClusterTime& time_;
   ReadPolls& polls_;
-  ClientGateway& clients_;
 
   std::deque<PendingRead> pending_reads_;
   uint64_t last_read_context_ = 0;

@@ -10,10 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
+#include "replica/consensus/stage_part.h"
 #include "state/space_budget.h"
 
 namespace kvorum::replica {
@@ -25,10 +22,9 @@ std::optional<command::SpaceBudget> budget_of_majority(const RoomReports& report
 // Whether the difference is worth an entry or a report, now that `used` is reached.
 bool differs_much(command::SpaceBudget one, command::SpaceBudget other, uint64_t used);
 
-class SpaceReports {
+class SpaceReports : private ReadingPart {
  public:
-  SpaceReports(const raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers)
-      : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
+  explicit SpaceReports(const StageContext& stage) : ReadingPart(stage) {}
 
   // Returns false if the note is about something else.
   //   note = "disk-room" limit spare lacking
@@ -51,12 +47,6 @@ class SpaceReports {
 
   std::optional<command::SpaceBudget> own() const;
   void publish_lacking();
-
-  const raft::Core& core_;
-  const Ticks& ticks_;
-  NodeState& state_;
-  PeerGateway& peers_;
-  const raft::NodeId self_;
 
   std::map<raft::NodeId, Report> reports_;  // of the other voters
   uint64_t complete_by_tick_ = 0;  // until then, a new leader waits for the reports of all voters

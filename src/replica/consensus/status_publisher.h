@@ -3,25 +3,19 @@
 // raft stage.
 #pragma once
 
-#include "raft/core.h"
 #include "replica/consensus/cluster_time.h"
 #include "replica/consensus/read_requests.h"
-#include "replica/consensus/ticks.h"
+#include "replica/consensus/stage_part.h"
 #include "replica/consensus/writes.h"
 #include "replica/members/administration.h"
-#include "replica/node_state.h"
 
 namespace kvorum::replica {
 
-class StatusPublisher {
+class StatusPublisher : private ReadingPart {
  public:
-  StatusPublisher(const raft::Core& core, const Ticks& ticks, const Clock& clock, NodeState& state,
-                  const ClusterTime& time, const Writes& writes, ReadRequests& reads,
-                  const Administration& administration)
-      : core_(core),
-        ticks_(ticks),
-        clock_(clock),
-        state_(state),
+  StatusPublisher(const StageContext& stage, const ClusterTime& time, const Writes& writes,
+                  ReadRequests& reads, const Administration& administration)
+      : ReadingPart(stage),
         time_(time),
         writes_(writes),
         reads_(reads),
@@ -30,10 +24,6 @@ class StatusPublisher {
   void publish();
 
  private:
-  const raft::Core& core_;
-  const Ticks& ticks_;
-  const Clock& clock_;
-  NodeState& state_;
   const ClusterTime& time_;
   const Writes& writes_;
   ReadRequests& reads_;

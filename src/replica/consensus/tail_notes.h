@@ -6,25 +6,19 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class TailNotes {
+class TailNotes : private ActingPart {
  public:
-  TailNotes(raft::Core& core, const NodeState& state, PeerGateway& peers)
-      : core_(core), state_(state), peers_(peers) {}
+  explicit TailNotes(const StageContext& stage) : ActingPart(stage) {}
 
   //   note = "everywhere" index
   void heard(const Note& note);
   void tick();
 
  private:
-  raft::Core& core_;
-  const NodeState& state_;
-  PeerGateway& peers_;
   raft::Index told_;
   uint64_t told_at_bytes_ = 0;  // NodeState::wal_appended_bytes
   raft::Index untold_until_;    // the end of the log at that time

@@ -11,19 +11,15 @@
 #include <utility>
 #include <vector>
 
-#include "raft/core.h"
 #include "replica/consensus/batch_order.h"
 #include "replica/consensus/cluster_time.h"
 #include "replica/consensus/large_work.h"
 #include "replica/consensus/pending_batches.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
-#include "replica/stage_messages.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class Writes {
+class Writes : private ActingPart {
  public:
   // Nobody waits for these items of a proposed batch any more (PendingBatches::withdraw). `unsent`,
   // which may be empty, is called if they certainly have no effect.
@@ -34,18 +30,9 @@ class Writes {
     std::function<void()> unsent;
   };
 
-  Writes(raft::Core& core, uint64_t incarnation, const RaftStageOptions& options,
-         const NodeState& state, const Ticks& ticks, const LargeWork& large,
-         const ClusterTime& time, ClientGateway& clients, PeerGateway& peers)
-      : core_(core),
-        options_(options),
-        state_(state),
-        ticks_(ticks),
-        large_(large),
-        time_(time),
-        clients_(clients),
-        peers_(peers),
-        pending_batches_(core.status().id, incarnation) {}
+  Writes(const StageContext& stage, uint64_t incarnation, const LargeWork& large,
+         const ClusterTime& time)
+      : ActingPart(stage), large_(large), time_(time), pending_batches_(self_, incarnation) {}
 
   bool has_pending() const { return !pending_batches_.empty(); }
   const BatchOrder& order() const { return order_; }
@@ -90,14 +77,8 @@ class Writes {
   // Only after may_propose().
   void propose(std::string data, const command::BatchIdentity& identity);
 
-  raft::Core& core_;
-  const RaftStageOptions& options_;
-  const NodeState& state_;
-  const Ticks& ticks_;
   const LargeWork& large_;
   const ClusterTime& time_;
-  ClientGateway& clients_;
-  PeerGateway& peers_;
 
   PendingBatches pending_batches_;
   std::vector<Withdraw> withdrawals_;  // since the last send()

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 #include <utility>
 
@@ -14,63 +15,26 @@ namespace {
 
 constexpr size_t kAddressBytesMax = 512;
 
-AdminWords words_of(std::string_view verb, raft::NodeId node) {
-  return {std::string(verb), fmt::format("{}", node)};
-}
+// In the order of AdminRequest.
+constexpr std::array kAdminVerbs{"add",     "move",    "promote",     "demote", "site",
+                                 "lineage", "yield",   "move-voters", "remove", "transfer",
+                                 "check",   "members", "nothing",     "unknown"};
+static_assert(kAdminVerbs.size() == std::variant_size_v<AdminRequest>);
 
-AdminWords words_of(std::string_view verb, const raft::Member& member) {
-  return {std::string(verb), fmt::format("{}", member.id), member.peer_address,
-          member.client_address};
-}
-
-AdminWords words_of(const AddMember& request) {
-  AdminWords words = words_of("add", request.member);
-  if (!request.supported_level) return words;
-  words.push_back(fmt::to_string(*request.supported_level));
-  if (request.member.has_place()) {
-    words.push_back(request.member.site);
-    words.emplace_back(request.member.replica ? "replica" : "learner");
+// A field has the same words in every request that has it.
+template <class Request>
+void append_fields(AdminWords& words, [[maybe_unused]] const Request& request) {
+  [[maybe_unused]] const auto append = [&words](const auto&... fields) {
+    (words.push_back(fmt::format("{}", fields)), ...);
+  };
+  if constexpr (requires { request.member; }) {
+    append(request.member.id, request.member.peer_address, request.member.client_address);
   }
-  return words;
-}
-AdminWords words_of(const MoveMember& request) {
-  return words_of("move", request.member);
-}
-AdminWords words_of(const PromoteMember& request) {
-  return words_of("promote", request.node);
-}
-AdminWords words_of(const DemoteMember& request) {
-  return words_of("demote", request.node);
-}
-AdminWords words_of(const NameSite& request) {
-  return {"site", fmt::format("{}", request.node), request.site};
-}
-AdminWords words_of(const NameLineage& request) {
-  return {"lineage", request.lineage};
-}
-AdminWords words_of(const YieldCluster& request) {
-  return {"yield", request.winner};
-}
-AdminWords words_of(const MoveVoters& request) {
-  return {"move-voters", request.site};
-}
-AdminWords words_of(const RemoveMember& request) {
-  return words_of("remove", request.node);
-}
-AdminWords words_of(const TransferLeadership& request) {
-  return words_of("transfer", request.to);
-}
-AdminWords words_of(const CompareStates&) {
-  return {"check"};
-}
-AdminWords words_of(const DescribeMembers&) {
-  return {"members"};
-}
-AdminWords words_of(const CheckUsersVersion&) {
-  return {"nothing"};
-}
-AdminWords words_of(const UnknownRequest&) {
-  return {"unknown"};
+  if constexpr (requires { request.node; }) append(request.node);
+  if constexpr (requires { request.to; }) append(request.to);
+  if constexpr (requires { request.site; }) append(request.site);
+  if constexpr (requires { request.lineage; }) append(request.lineage);
+  if constexpr (requires { request.winner; }) append(request.winner);
 }
 
 // Text that is not a number means no node.
@@ -86,7 +50,16 @@ bool is_address(std::string_view text) {
 }
 
 AdminWords encode(const AdminRequest& request) {
-  return std::visit([](const auto& each) { return words_of(each); }, request);
+  AdminWords words{kAdminVerbs[request.index()]};
+  std::visit([&words](const auto& each) { append_fields(words, each); }, request);
+  const auto* add = std::get_if<AddMember>(&request);
+  if (add == nullptr || !add->supported_level) return words;
+  words.push_back(fmt::to_string(*add->supported_level));
+  if (add->member.has_place()) {
+    words.push_back(add->member.site);
+    words.emplace_back(add->member.replica ? "replica" : "learner");
+  }
+  return words;
 }
 
 AdminWords with_users_version(AdminWords words, std::optional<uint64_t> version) {

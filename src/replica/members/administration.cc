@@ -33,14 +33,6 @@ std::string removed_before(raft::NodeId id) {
       id);
 }
 
-AdminWords busy_report(raft::Index index) {
-  return kCheckLaterNote(index);
-}
-
-AdminWords check_report(raft::Index index, uint64_t hash) {
-  return kCheckedNote(index, hash);
-}
-
 Administration::Administration(raft::Core& core, Ask ask, StateCheck::Accuse accuse)
     : core_(core),
       ask_(std::move(ask)),
@@ -102,6 +94,14 @@ void Administration::reported(raft::NodeId from, const AdminWords& report) {
     check_.reported(from, std::get<0>(*checked), std::get<1>(*checked));
 }
 
+void Administration::checked_here(raft::Index index, std::optional<uint64_t> hash,
+                                  std::string next) {
+  if (core_.role() != raft::Role::kLeader) {
+    return ask_(core_.leader(), {0, hash ? kCheckedNote(index, *hash) : kCheckLaterNote(index)});
+  }
+  hash ? check_.reported_here(index, *hash, std::move(next)) : check_.excuse(core_.leader(), index);
+}
+
 void Administration::measured_disk(DiskUse disk, uint64_t tick) {
   if (disk.used_bytes == 0 || core_.leader() == raft::kNoNode) return;
   const bool leads = core_.role() == raft::Role::kLeader;
@@ -135,10 +135,11 @@ void Administration::committed(raft::EntryId id) {
 
 void Administration::advance(uint64_t tick, UnixMillis now) {
   tick_ = tick;
-  maintain_members(tick, now);
+  now_ = now;
+  maintain_members(tick);
   check_.advance(tick, now);
   for (auto change = changes_.begin(); change != changes_.end();) {
-    std::optional<End> end = go_on(*change, now);
+    std::optional<End> end = go_on(*change);
     if (!end && tick >= change->deadline_tick) end = timed_out(*change);
     if (!end) {
       ++change;
@@ -172,7 +173,7 @@ bool Administration::handed_over(const Change& change) const {
          core_.leader() != change.asked_whom;
 }
 
-std::optional<Administration::End> Administration::go_on(Change& change, UnixMillis now) {
+std::optional<Administration::End> Administration::go_on(Change& change) {
   const bool leads = core_.role() == raft::Role::kLeader;
   if (change.transferring) {
     if (!leads && core_.leader() != raft::kNoNode) {
@@ -209,8 +210,7 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
   if (leads) {
     change.asked = 0;
     if (change.users_version && !has_newest_users_) return std::nullopt;
-    return std::visit([&](const auto& request) { return start(change, request, now); },
-                      change.request);
+    return std::visit([&](const auto& request) { return start(change, request); }, change.request);
   }
   if (!change.forward) return End{false, "TRYAGAIN this node does not lead"};
   const raft::NodeId leader = core_.leader();
@@ -229,7 +229,7 @@ std::optional<Administration::End> Administration::go_on(Change& change, UnixMil
 
 // Does what nobody has to ask for: replaces members by their successors, makes learners voters,
 // and raises the feature level.
-void Administration::maintain_members(uint64_t tick, UnixMillis now) {
+void Administration::maintain_members(uint64_t tick) {
   if (tick < looked_at_ + kLookEveryTicks) return;
   looked_at_ = tick;
   const raft::Configuration& current = core_.configuration();
@@ -252,7 +252,7 @@ void Administration::maintain_members(uint64_t tick, UnixMillis now) {
   std::erase_if(new_voters, [&](raft::NodeId id) { return raft::is_voter(current, id); });
   const bool raises = target.level > current.level;
   // This is refused while another change is in progress, and tried again later.
-  if (!core_.propose_configuration(target, now)) return;
+  if (!core_.propose_configuration(target, now_)) return;
   if (raises) log_info("raising the feature level to {}", target.level);
   for (const raft::NodeId id : new_voters)
     log_info("node {} has caught up, and becomes a voter", id);

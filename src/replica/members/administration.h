@@ -36,11 +36,6 @@ inline bool is_question(const AdminRequest& request) {
 // however late or often it asks.
 std::string removed_before(raft::NodeId id);
 
-// The note that tells the leader the hash of this node's state at a check.
-AdminWords check_report(raft::Index index, uint64_t hash);
-// The same if this node cannot take part, because of a checkpoint.
-AdminWords busy_report(raft::Index index);
-
 class Administration {
  public:
   // Sends a request to the leader, or a note to another member.
@@ -59,10 +54,9 @@ class Administration {
   // Called at every tick. Now and then it tells the leader, in a note:
   //   note = "disk-use" <used bytes> <free bytes>
   void measured_disk(DiskUse disk, uint64_t tick);
-  // See StateCheck.
-  void checked_here(raft::Index index, uint64_t hash, std::string next) {
-    check_.reported_here(index, hash, std::move(next));
-  }
+  // This node has the hash of its state at a check (see StateCheck). Without a hash, it cannot take
+  // part because of a checkpoint.
+  void checked_here(raft::Index index, std::optional<uint64_t> hash, std::string next);
   void set_check_interval(uint64_t ticks) { check_.set_interval(ticks); }
   // Must be called for every committed entry, in order.
   void committed(raft::EntryId id);
@@ -103,33 +97,34 @@ class Administration {
   };
 
   bool handed_over(const Change& change) const;
-  std::optional<End> go_on(Change& change, UnixMillis now);
+  std::optional<End> go_on(Change& change);
   // Called while this node leads. Returns nothing if the change has not ended yet.
-  std::optional<End> start(Change& change, const AddMember& request, UnixMillis now);
-  std::optional<End> start(Change& change, const MoveMember& request, UnixMillis now);
-  std::optional<End> start(Change& change, const PromoteMember& request, UnixMillis now);
-  std::optional<End> start(Change& change, const DemoteMember& request, UnixMillis now);
-  std::optional<End> start(Change& change, const NameSite& request, UnixMillis now);
-  std::optional<End> start(Change& change, const NameLineage& request, UnixMillis now);
-  std::optional<End> start(Change& change, const YieldCluster& request, UnixMillis now);
-  std::optional<End> start(Change& change, const MoveVoters& request, UnixMillis now);
-  std::optional<End> start(Change& change, const RemoveMember& request, UnixMillis now);
-  std::optional<End> start(Change& change, const TransferLeadership& request, UnixMillis now);
-  std::optional<End> start(Change& change, const CompareStates& request, UnixMillis now);
-  std::optional<End> start(Change& change, const DescribeMembers& request, UnixMillis now);
-  static std::optional<End> start(Change& change, const CheckUsersVersion& request, UnixMillis now);
-  std::optional<End> start(Change& change, const UnknownRequest& request, UnixMillis now);
-  void propose(Change& change, raft::Configuration target, UnixMillis now);
-  std::optional<End> propose_voters(Change& change, raft::Configuration target, UnixMillis now);
+  std::optional<End> start(Change& change, const AddMember& request);
+  std::optional<End> start(Change& change, const MoveMember& request);
+  std::optional<End> start(Change& change, const PromoteMember& request);
+  std::optional<End> start(Change& change, const DemoteMember& request);
+  std::optional<End> start(Change& change, const NameSite& request);
+  std::optional<End> start(Change& change, const NameLineage& request);
+  std::optional<End> start(Change& change, const YieldCluster& request);
+  std::optional<End> start(Change& change, const MoveVoters& request);
+  std::optional<End> start(Change& change, const RemoveMember& request);
+  std::optional<End> start(Change& change, const TransferLeadership& request);
+  std::optional<End> start(Change& change, const CompareStates& request);
+  std::optional<End> start(Change& change, const DescribeMembers& request);
+  static std::optional<End> start(Change& change, const CheckUsersVersion& request);
+  std::optional<End> start(Change& change, const UnknownRequest& request);
+  // The change does not end here, whether or not the core accepts `target`.
+  std::nullopt_t propose(Change& change, raft::Configuration target);
+  std::optional<End> propose_voters(Change& change, raft::Configuration target);
   // `target` lacks the vote of `id`, if that has one.
   std::optional<End> propose_without_vote(Change& change, raft::NodeId id,
-                                          raft::Configuration target, UnixMillis now);
+                                          raft::Configuration target);
   std::string why_not_added(const AddMember& request) const;
   // The end of a request for what is in the newest configuration already.
   std::optional<End> once_settled() const;
   End moved() const;
   End timed_out(const Change& change) const;
-  void maintain_members(uint64_t tick, UnixMillis now);
+  void maintain_members(uint64_t tick);
 
   raft::Core& core_;
   const Ask ask_;
@@ -142,7 +137,10 @@ class Administration {
   raft::NodeId level_held_back_by_;
   uint64_t users_version_ = 0;
   bool has_newest_users_ = false;
+  // Of the current advance().
   uint64_t tick_ = 0;
+  UnixMillis now_ = 0;
+
   uint64_t looked_at_ = 0;  // in ticks
   uint64_t asked_at_ = 0;
 };

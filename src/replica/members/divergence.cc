@@ -27,12 +27,6 @@ constexpr std::chrono::milliseconds kInVainAfter{10'000};
 
 }  // namespace
 
-Divergence::Divergence(raft::Core& core, const Ticks& ticks, const NodeState& state,
-                       PeerGateway& peers)
-    : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {
-  judge_leader();
-}
-
 bool Divergence::has_wrong_state() const {
   return !difference_.empty() || state_.scrub.damaged.load() ||
          state_.rebuild_from.load(std::memory_order_relaxed) != 0;

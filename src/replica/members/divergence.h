@@ -11,11 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
-#include "replica/stage_messages.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
@@ -24,9 +20,9 @@ class Applier;
 // The `how` of a damaged node.
 inline constexpr std::string_view kOwnDamage = "its store is damaged";
 
-class Divergence {
+class Divergence : private ActingPart {
  public:
-  Divergence(raft::Core& core, const Ticks& ticks, const NodeState& state, PeerGateway& peers);
+  explicit Divergence(const StageContext& stage) : ActingPart(stage) { judge_leader(); }
 
   // If this is true, no other node may be given this node's state.
   bool has_wrong_state() const;
@@ -52,12 +48,6 @@ class Divergence {
  private:
   void judge_leader();
   bool hand_over();
-
-  raft::Core& core_;
-  const Ticks& ticks_;
-  const NodeState& state_;
-  PeerGateway& peers_;
-  const raft::NodeId self_;
 
   std::string difference_;  // how this node's state differs from the majority's; empty: it does not
   uint64_t next_step_tick_ = 0;

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "peer/snapshot_protocol.h"
 #include "raft/configuration.h"
+#include "raft/quorum.h"
 
 namespace kvorum::replica {
 namespace {
@@ -32,17 +33,12 @@ raft::Index held_by_majority(const raft::CoreStatus& leader,
   if (raft::is_joint(configuration) || leader.configuration_index > leader.hard_state.commit) {
     return {};
   }
-  std::vector<raft::Index> held;
-  if (raft::contains(configuration.voters, leader.id)) held.push_back(leader.persisted);
-  for (const raft::PeerStatus& peer : leader.progress) {
-    if (peer.id != leader.id && raft::contains(configuration.voters, peer.id) && counts(peer.id)) {
-      held.push_back(peer.match);
-    }
-  }
-  const size_t majority = configuration.voters.size() / 2 + 1;
-  if (held.size() < majority) return {};
-  std::ranges::sort(held, std::greater());
-  return std::min(held[majority - 1], leader.hard_state.commit);
+  const uint64_t held = raft::quorum_value(configuration, [&](raft::NodeId voter) -> uint64_t {
+    if (voter == leader.id) return leader.persisted.value();
+    const auto peer = std::ranges::find(leader.progress, voter, &raft::PeerStatus::id);
+    return peer != leader.progress.end() && counts(voter) ? peer->match.value() : 0;
+  });
+  return std::min(raft::Index(held), leader.hard_state.commit);
 }
 
 void LackOfRoom::heard(raft::NodeId from, const Note& note) {

@@ -12,12 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
+#include "replica/consensus/stage_part.h"
 #include "replica/members/disk_handover.h"
 #include "replica/members/divergence.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
 
 namespace kvorum::replica {
 
@@ -29,16 +26,10 @@ inline constexpr std::string_view kLacksRoom = "its disk has no room for the clu
 raft::Index held_by_majority(const raft::CoreStatus& leader,
                              const std::function<bool(raft::NodeId)>& counts);
 
-class LackOfRoom {
+class LackOfRoom : private ReadingPart {
  public:
-  LackOfRoom(const raft::Core& core, const Ticks& ticks, NodeState& state,
-             const DiskHandover& disks, const Divergence& divergence, PeerGateway& peers)
-      : core_(core),
-        ticks_(ticks),
-        state_(state),
-        disks_(disks),
-        divergence_(divergence),
-        peers_(peers) {}
+  LackOfRoom(const StageContext& stage, const DiskHandover& disks, const Divergence& divergence)
+      : ReadingPart(stage), disks_(disks), divergence_(divergence) {}
 
   // Returns false if the note is about something else.
   //   note = "stuck" applied              to the leader: I lack room, and store no later entries
@@ -53,12 +44,8 @@ class LackOfRoom {
   void answer(raft::NodeId member, raft::Index applied);
   void consider(raft::Index held, uint64_t leader_bytes);
 
-  const raft::Core& core_;
-  const Ticks& ticks_;
-  NodeState& state_;
   const DiskHandover& disks_;
   const Divergence& divergence_;
-  PeerGateway& peers_;
 
   uint64_t progress_ = 0;  // where this node may be stuck
   uint64_t next_question_tick_ = 0;

@@ -34,8 +34,8 @@ std::string bad_site_name() {
 
 }  // namespace
 
-void Administration::propose(Change& change, raft::Configuration target, UnixMillis now) {
-  Result<raft::EntryId> proposed = core_.propose_configuration(std::move(target), now);
+std::nullopt_t Administration::propose(Change& change, raft::Configuration target) {
+  Result<raft::EntryId> proposed = core_.propose_configuration(std::move(target), now_);
   if (proposed) {
     log_info("changing the members on request: {}", fmt::join(encode(change.request), " "));
     change.proposed = *proposed;
@@ -43,20 +43,17 @@ void Administration::propose(Change& change, raft::Configuration target, UnixMil
   } else {
     change.why_not_yet = proposed.error().message;
   }
+  return std::nullopt;
 }
 
 // A configuration takes effect before it is committed, so one without a live majority could not
 // even be undone. Only answers since the request count: a voter may have died a moment ago.
 std::optional<Administration::End> Administration::propose_voters(Change& change,
-                                                                  raft::Configuration target,
-                                                                  UnixMillis now) {
+                                                                  raft::Configuration target) {
   if (!change.roll_call_tick) change.roll_call_tick = tick_;
   const uint64_t waited = tick_ - *change.roll_call_tick;
   const std::vector<raft::NodeId> missing = missing_for_majority(core_.status(), target, waited);
-  if (missing.empty()) {
-    propose(change, std::move(target), now);
-    return std::nullopt;
-  }
+  if (missing.empty()) return propose(change, std::move(target));
   std::vector<std::string> names;
   for (const raft::NodeId id : missing) {
     names.push_back(
@@ -97,8 +94,7 @@ std::string Administration::why_not_added(const AddMember& request) const {
   return fmt::format("ERR a cluster has at most {} members: remove one first", kMembersMax);
 }
 
-std::optional<Administration::End> Administration::start(Change& change, const AddMember& request,
-                                                         UnixMillis now) {
+std::optional<Administration::End> Administration::start(Change& change, const AddMember& request) {
   raft::Member wanted = request.member;
   if (wanted.id == raft::kNoNode) return End{false, "ERR a node's id is a positive number"};
   if (!is_address(wanted.peer_address) || !is_address(wanted.client_address)) {
@@ -145,63 +141,56 @@ std::optional<Administration::End> Administration::start(Change& change, const A
                 [&](const raft::Member& each) { return each.peer_address == wanted.peer_address; });
   target.members.push_back(wanted);
   std::ranges::sort(target.members, {}, &raft::Member::id);
-  propose(change, std::move(target), now);
-  return std::nullopt;
-}
-
-std::optional<Administration::End> Administration::start(Change& change, const MoveMember& request,
-                                                         UnixMillis now) {
-  if (raft::find_member(core_.configuration().members, request.member.id) == nullptr) {
-    return End{false, unknown_member(request.member.id)};
-  }
-  return start(change, AddMember{request.member, std::nullopt}, now);
+  return propose(change, std::move(target));
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
-                                                         const PromoteMember& request,
-                                                         UnixMillis now) {
+                                                         const MoveMember& request) {
+  if (raft::find_member(core_.configuration().members, request.member.id) == nullptr) {
+    return End{false, unknown_member(request.member.id)};
+  }
+  return start(change, AddMember{request.member, std::nullopt});
+}
+
+std::optional<Administration::End> Administration::start(Change& change,
+                                                         const PromoteMember& request) {
   const raft::NodeId id = request.node;
   const raft::Configuration& current = core_.configuration();
   if (raft::contains(current.voters, id)) return End{true, "OK"};
   if (!raft::contains(current.learners, id)) return End{false, unknown_member(id)};
   change.why_not_yet = not_ready(core_.status(), id);
   if (!change.why_not_yet.empty()) return std::nullopt;
-  return propose_voters(change, promoted(current, std::array{id}), now);
+  return propose_voters(change, promoted(current, std::array{id}));
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
-                                                         const DemoteMember& request,
-                                                         UnixMillis now) {
+                                                         const DemoteMember& request) {
   const raft::Configuration& current = core_.configuration();
   const raft::Member* member = raft::find_member(current.members, request.node);
   if (member == nullptr) return End{false, unknown_member(request.node)};
   if (member->replica) return once_settled();
-  return propose_without_vote(change, request.node, demoted(current, request.node), now);
+  return propose_without_vote(change, request.node, demoted(current, request.node));
 }
 
-std::optional<Administration::End> Administration::start(Change& change, const NameSite& request,
-                                                         UnixMillis now) {
+std::optional<Administration::End> Administration::start(Change& change, const NameSite& request) {
   raft::Configuration target = core_.configuration();
   if (!is_site_name(request.site)) return End{false, bad_site_name()};
   const auto member = std::ranges::find(target.members, request.node, &raft::Member::id);
   if (member == target.members.end()) return End{false, unknown_member(request.node)};
   if (std::exchange(member->site, request.site) == request.site) return once_settled();
-  propose(change, std::move(target), now);
-  return std::nullopt;
-}
-
-std::optional<Administration::End> Administration::start(Change& change, const NameLineage& request,
-                                                         UnixMillis now) {
-  raft::Configuration target = core_.configuration();
-  if (!target.lineage.empty()) return once_settled();
-  target.lineage = request.lineage;
-  propose(change, std::move(target), now);
-  return std::nullopt;
+  return propose(change, std::move(target));
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
-                                                         const YieldCluster& request,
-                                                         UnixMillis now) {
+                                                         const NameLineage& request) {
+  raft::Configuration target = core_.configuration();
+  if (!target.lineage.empty()) return once_settled();
+  target.lineage = request.lineage;
+  return propose(change, std::move(target));
+}
+
+std::optional<Administration::End> Administration::start(Change& change,
+                                                         const YieldCluster& request) {
   using State = WriteMark::State;
   raft::Configuration target = core_.configuration();
   const State state = WriteMark::of(target.lineage).state;
@@ -211,12 +200,11 @@ std::optional<Administration::End> Administration::start(Change& change,
     return End{false, "ERR a cluster's id has only hexadecimal digits"};
   }
   target.lineage = WriteMark{State::kYielded, request.winner}.put_on(target.lineage);
-  propose(change, std::move(target), now);
-  return std::nullopt;
+  return propose(change, std::move(target));
 }
 
-std::optional<Administration::End> Administration::start(Change& change, const MoveVoters& request,
-                                                         UnixMillis now) {
+std::optional<Administration::End> Administration::start(Change& change,
+                                                         const MoveVoters& request) {
   const raft::Configuration& current = core_.configuration();
   if (!is_site_name(request.site)) return End{false, bad_site_name()};
   std::set<std::string_view> sites;
@@ -233,18 +221,16 @@ std::optional<Administration::End> Administration::start(Change& change, const M
     return std::nullopt;
   }
   if (*target == current) return moved();
-  return propose_voters(change, std::move(*target), now);
+  return propose_voters(change, std::move(*target));
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
-                                                         const RemoveMember& request,
-                                                         UnixMillis now) {
+                                                         const RemoveMember& request) {
   const raft::NodeId id = request.node;
   raft::Configuration target = core_.configuration();
   if (std::erase_if(target.given_up, [id](const raft::Member& each) { return each.id == id; }) >
       0) {
-    propose(change, std::move(target), now);
-    return std::nullopt;
+    return propose(change, std::move(target));
   }
   if (raft::find_member(target.members, id) == nullptr) {
     if (!raft::contains(target.removed, id)) return End{false, unknown_member(id)};
@@ -253,15 +239,13 @@ std::optional<Administration::End> Administration::start(Change& change,
     if (core_.configuration_index() > core_.commit_index()) return std::nullopt;
     return End{true, "OK"};
   }
-  return propose_without_vote(change, id, without(std::move(target), id), now);
+  return propose_without_vote(change, id, without(std::move(target), id));
 }
 
 // If an even number of voters is left, a learner that is ready takes over the vote in the same
 // step.
-std::optional<Administration::End> Administration::propose_without_vote(Change& change,
-                                                                        raft::NodeId id,
-                                                                        raft::Configuration target,
-                                                                        UnixMillis now) {
+std::optional<Administration::End> Administration::propose_without_vote(
+    Change& change, raft::NodeId id, raft::Configuration target) {
   const bool voter = raft::contains(core_.configuration().voters, id);
   if (voter && target.voters.size() % 2 == 0) {
     std::vector<raft::NodeId> ready = ready_learners(core_.status());
@@ -284,12 +268,11 @@ std::optional<Administration::End> Administration::propose_without_vote(Change& 
         fmt::format("node {} is the only voter, and {}", id, not_ready(core_.status(), *learner));
     return std::nullopt;
   }
-  return propose_voters(change, std::move(target), now);
+  return propose_voters(change, std::move(target));
 }
 
 std::optional<Administration::End> Administration::start(Change& change,
-                                                         const TransferLeadership& request,
-                                                         UnixMillis) {
+                                                         const TransferLeadership& request) {
   if (request.to == core_.status().id) return End{true, fmt::format("{}", request.to)};
   if (Status begun = core_.transfer_leadership(request.to); !begun) {
     return End{false, "ERR " + begun.error().message};
@@ -300,24 +283,20 @@ std::optional<Administration::End> Administration::start(Change& change,
   return std::nullopt;
 }
 
-std::optional<Administration::End> Administration::start(Change& change, const CompareStates&,
-                                                         UnixMillis) {
+std::optional<Administration::End> Administration::start(Change& change, const CompareStates&) {
   change.check = check_.request();
   return std::nullopt;
 }
 
-std::optional<Administration::End> Administration::start(Change&, const DescribeMembers&,
-                                                         UnixMillis now) {
-  return End{true, report_on_members(core_.status(), levels_, check_, disks_, now)};
+std::optional<Administration::End> Administration::start(Change&, const DescribeMembers&) {
+  return End{true, report_on_members(core_.status(), levels_, check_, disks_, now_)};
 }
 
-std::optional<Administration::End> Administration::start(Change&, const CheckUsersVersion&,
-                                                         UnixMillis) {
+std::optional<Administration::End> Administration::start(Change&, const CheckUsersVersion&) {
   return End{true, "OK"};
 }
 
-std::optional<Administration::End> Administration::start(Change&, const UnknownRequest&,
-                                                         UnixMillis) {
+std::optional<Administration::End> Administration::start(Change&, const UnknownRequest&) {
   return End{false, "ERR unknown request; is it from a newer version?"};
 }
 

@@ -9,25 +9,16 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
+#include "replica/consensus/stage_part.h"
 #include "replica/members/administration.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
 
 namespace kvorum::replica {
 
-class StoreChecks {
+class StoreChecks : private ReadingPart {
  public:
   // Checks are numbered after `incarnation`, so that they differ from those of earlier runs.
-  StoreChecks(const raft::Core& core, uint64_t incarnation, const Ticks& ticks, ScrubState& scrub,
-              PeerGateway& peers)
-      : core_(core),
-        ticks_(ticks),
-        scrub_(scrub),
-        peers_(peers),
-        self_(core.status().id),
-        last_check_(incarnation) {}
+  StoreChecks(const StageContext& stage, uint64_t incarnation)
+      : ReadingPart(stage), scrub_(state_.scrub), last_check_(incarnation) {}
 
   // Calls `done` once the stores are known to be intact, or with an error. Only then may they be
   // compared, because reading a damaged page would end a member. It waits as long as they read.
@@ -58,11 +49,7 @@ class StoreChecks {
   void send(raft::NodeId to, Note note);
   static void end(Check& check, bool ok, std::string text);
 
-  const raft::Core& core_;
-  const Ticks& ticks_;
   ScrubState& scrub_;
-  PeerGateway& peers_;
-  const raft::NodeId self_;
   uint64_t last_check_;
   uint64_t pages_read_ = 0;
   uint64_t next_question_tick_ = 0;

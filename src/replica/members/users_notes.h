@@ -6,17 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "raft/core.h"
-#include "replica/consensus/ticks.h"
-#include "replica/node_state.h"
-#include "replica/peer_gateway.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class UsersNotes {
+class UsersNotes : private ReadingPart {
  public:
-  UsersNotes(const raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers)
-      : core_(core), ticks_(ticks), state_(state), peers_(peers) {}
+  explicit UsersNotes(const StageContext& stage) : ReadingPart(stage) {}
 
   //   note = "users" version
   void heard(const Note& note);
@@ -27,10 +23,6 @@ class UsersNotes {
  private:
   void tell(raft::NodeId member, uint64_t version);
 
-  const raft::Core& core_;
-  const Ticks& ticks_;
-  NodeState& state_;
-  PeerGateway& peers_;
   uint64_t heard_ = 0;
   uint64_t told_ = 0;
   uint64_t repeat_tick_ = 0;
