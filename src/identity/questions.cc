@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "replica/members/administration.h"
-#include "replica/members/feature_levels.h"
 
 namespace kvorum::identity {
 

@@ -1,6 +1,5 @@
 #include "identity/rivals.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/logger.h"

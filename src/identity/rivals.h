@@ -5,8 +5,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "identity/claim.h"
 #include "identity/context.h"

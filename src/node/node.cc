@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <thread>
 #include <utility>
 
-#include "base/check.h"
 #include "base/compartment.h"
 #include "base/damage.h"
 #include "base/lasting_memory.h"

@@ -8,7 +8,6 @@
 
 #include "base/clock.h"
 #include "net/address.h"
-#include "peer/codec.h"
 #include "peer/handshake.h"
 #include "peer/network.h"
 

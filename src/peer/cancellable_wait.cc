@@ -10,7 +10,6 @@
 #include <cerrno>
 #include <memory>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "base/check.h"

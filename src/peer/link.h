@@ -5,7 +5,6 @@
 
 #include <string>
 
-#include "net/output_buffer.h"
 #include "peer/messages.h"
 #include "peer/network_context.h"
 #include "peer/outgoing.h"

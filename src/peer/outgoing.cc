@@ -5,7 +5,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "base/splitmix64.h"

@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "net/connection.h"
 #include "net/connector.h"
-#include "net/output_buffer.h"
 #include "net/timer.h"
 #include "peer/frame_reader.h"
 #include "peer/handshake.h"

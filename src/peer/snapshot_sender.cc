@@ -1,6 +1,5 @@
 #include "peer/snapshot_sender.h"
 
-#include <atomic>
 #include <memory>
 #include <utility>
 

@@ -7,7 +7,6 @@
 #include "base/logger.h"
 #include "command/acl/user_versions.h"
 #include "command/brief.h"
-#include "command/plain_keys.h"
 #include "raft/configuration.h"
 #include "replica/entry_execution.h"
 #include "replica/log_writer.h"

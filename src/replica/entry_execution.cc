@@ -2,7 +2,6 @@
 
 #include "base/check.h"
 #include "command/executable.h"
-#include "raft/configuration.h"
 #include "replica/members/term_history.h"
 #include "state/audit_recorder.h"
 

@@ -7,7 +7,6 @@
 #include "command/parse.h"
 #include "command/qualified_command.h"
 #include "config/options.h"
-#include "state/database.h"
 
 namespace kvorum::replica {
 

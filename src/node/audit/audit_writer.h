@@ -3,7 +3,6 @@
 // The stored position never passes a record that is neither synced nor reported as a gap.
 #pragma once
 
-#include <chrono>
 #include <condition_variable>
 #include <mutex>
 #include <string>

@@ -11,7 +11,6 @@
 #include "base/parse_number.h"
 #include "node/folder/plain_file.h"
 #include "node/folder/stored_state.h"
-#include "raft/configuration.h"
 #include "storage/store/stand_in_store.h"
 
 namespace kvorum::server {

@@ -5,7 +5,6 @@
 
 #include <cerrno>
 #include <filesystem>
-#include <utility>
 
 namespace kvorum::server {
 

@@ -8,7 +8,6 @@
 
 #include "base/feature_level.h"
 #include "identity/new_cluster.h"
-#include "raft/configuration.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::server {

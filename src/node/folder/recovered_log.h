@@ -1,7 +1,6 @@
 // What a starting node makes of the store and the write-ahead log in its data folder.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "base/result.h"

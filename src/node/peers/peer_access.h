@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <mutex>
-#include <string>
 #include <utility>
 
 #include "config/config.h"

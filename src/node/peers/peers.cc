@@ -9,7 +9,6 @@
 #include "base/replace_file.h"
 #include "config/log_memory.h"
 #include "node/peers/own_address.h"
-#include "node/raft_settings.h"
 #include "peer/handshake.h"
 #include "peer/snapshot_protocol.h"
 #include "raft/configuration.h"

@@ -8,8 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <string>
-#include <vector>
 
 #include "base/clock.h"
 #include "peer/messages.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "command/batch.h"
-#include "state/history.h"
 #include "state/history_recorder.h"
 
 namespace kvorum::replica {

@@ -7,8 +7,6 @@
 #include <map>
 #include <optional>
 #include <span>
-#include <string>
-#include <vector>
 
 #include "replica/consensus/stage_part.h"
 #include "state/space_budget.h"

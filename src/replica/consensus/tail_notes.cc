@@ -1,7 +1,5 @@
 #include "replica/consensus/tail_notes.h"
 
-#include <string_view>
-
 #include "raft/configuration.h"
 
 namespace kvorum::replica {

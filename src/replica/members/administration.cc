@@ -1,7 +1,6 @@
 #include "replica/members/administration.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "base/logger.h"

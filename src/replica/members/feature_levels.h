@@ -8,8 +8,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "base/feature_level.h"
 #include "base/result.h"

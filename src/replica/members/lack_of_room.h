@@ -8,9 +8,7 @@
 #pragma once
 
 #include <functional>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "replica/consensus/stage_part.h"
 #include "replica/members/disk_handover.h"

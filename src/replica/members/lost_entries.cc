@@ -1,8 +1,5 @@
 #include "replica/members/lost_entries.h"
 
-#include <algorithm>
-#include <array>
-
 #include "base/check.h"
 #include "base/logger.h"
 #include "raft/configuration.h"

@@ -10,9 +10,7 @@
 
 #include <map>
 #include <set>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "raft/core.h"
 #include "replica/members/term_history.h"

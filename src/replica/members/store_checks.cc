@@ -1,6 +1,5 @@
 #include "replica/members/store_checks.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "raft/configuration.h"

@@ -7,7 +7,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "replica/consensus/stage_part.h"
 #include "replica/members/administration.h"
