@@ -41,22 +41,12 @@ class Network::Impl final : public Stage,
                             public IncomingOwner,
                             public std::enable_shared_from_this<Network::Impl> {
  public:
-  struct SetMembers {
-    std::vector<raft::Member> members;
-  };
   struct Send {
     raft::NodeId to;
     Message message;
   };
-  struct AnswerQuestion {
-    uint64_t incoming = 0;
-    bool ok = false;
-    std::string text;
-  };
-  struct SetAccess {
-    Access access;
-  };
-  using Order = std::variant<SetMembers, Send, AnswerQuestion, SetAccess>;
+  using Task = std::function<void(Impl&)>;
+  using Order = std::variant<Send, Task>;
 
   Impl(Identity identity, NetworkOptions options, Handler& handler)
       : orders_(kUnsentOrders * options.unsent_bytes_max, loop_.waker()),
@@ -74,7 +64,7 @@ class Network::Impl final : public Stage,
   void stop();
   uint16_t port() const { return listeners_.empty() ? uint16_t{0} : listeners_.front()->port(); }
 
-  void post(Order order) { orders_.post(std::move(order)); }
+  void post(Task task) { orders_.post(std::move(task)); }
   // Sends a small message immediately if the loop is asleep. Returns false and leaves `order`
   // untouched if it must be posted.
   bool send_at_once(Send& order, size_t bytes);
@@ -85,16 +75,16 @@ class Network::Impl final : public Stage,
   }
 
   bool drain() override;
+  void set_members(const std::vector<raft::Member>& members);
+  void set_access(const Access& access);
 
   void joined(Incoming& incoming) override;
   void asked(Incoming& incoming, std::vector<std::string> words) override;
   void gone(Incoming& incoming) override;
 
  private:
-  void carry_out(SetMembers& order);
   void carry_out(Send& order);
-  void carry_out(AnswerQuestion& order);
-  void carry_out(SetAccess& order);
+  void carry_out(Task& task) { task(*this); }
   void accept(net::Fd socket);
   void make_room_for_stranger();
 
@@ -169,9 +159,9 @@ bool Network::Impl::drain() {
   return true;
 }
 
-void Network::Impl::carry_out(SetMembers& order) {
+void Network::Impl::set_members(const std::vector<raft::Member>& members) {
   std::map<raft::NodeId, std::string> wanted;
-  for (const raft::Member& member : order.members) {
+  for (const raft::Member& member : members) {
     if (member.id != context_.identity.node) wanted[member.id] = member.peer_address;
   }
   std::erase_if(links_, [&](const auto& link) { return !wanted.contains(link.first); });
@@ -201,15 +191,9 @@ bool Network::Impl::send_at_once(Send& order, size_t bytes) {
   });
 }
 
-void Network::Impl::carry_out(AnswerQuestion& order) {
-  const auto incoming = incoming_.find(order.incoming);
-  if (incoming != incoming_.end()) incoming->second->answer(order.ok, order.text);
-}
-
-void Network::Impl::carry_out(SetAccess& order) {
-  context_.identity.access = std::move(order.access);
+void Network::Impl::set_access(const Access& access) {
+  context_.identity.access = access;
   for (auto& [id, link] : links_) link.hurry();
-  const Access& access = context_.identity.access;
   if (access.admits_anonymous(/*same_machine=*/true) || access.is_provisional) return;
   // A member that has just joined gets the generated secret over the links that it has.
   for (const auto& [id, incoming] : incoming_) {
@@ -253,7 +237,11 @@ void Network::Impl::joined(Incoming& incoming) {
 void Network::Impl::asked(Incoming& incoming, std::vector<std::string> words) {
   // The handler may answer at any time, even after the network has been destroyed.
   auto answer = [weak = weak_from_this(), id = incoming.id()](bool ok, std::string text) {
-    if (const auto impl = weak.lock()) impl->post(AnswerQuestion{id, ok, std::move(text)});
+    const auto impl = weak.lock();
+    if (!impl) return;
+    impl->post([id, ok, text = std::move(text)](Impl& network) {
+      if (network.incoming_.contains(id)) network.incoming_.at(id)->answer(ok, text);
+    });
   };
   context_.handler.outsider_request(std::move(words), std::move(answer));
 }
@@ -292,11 +280,11 @@ uint16_t Network::port() const {
 }
 
 void Network::post_access(Access access) {
-  impl_->post(Impl::SetAccess{std::move(access)});
+  impl_->post([access = std::move(access)](Impl& impl) { impl.set_access(access); });
 }
 
 void Network::post_members(std::vector<raft::Member> members) {
-  impl_->post(Impl::SetMembers{std::move(members)});
+  impl_->post([members = std::move(members)](Impl& impl) { impl.set_members(members); });
 }
 
 void Network::post_send(raft::NodeId to, Message message) {
