@@ -42,10 +42,7 @@ RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageO
           [this](raft::NodeId member, std::string how) {
             divergence_.accuse(member, std::move(how));
           }),
-      disk_handover_(core_, state_,
-                     [this](raft::NodeId leader, peer::Request note) {
-                       peers_.send(leader, std::move(note));
-                     }),
+      disk_handover_(context_),
       lack_of_room_(context_, disk_handover_, divergence_),
       links_(core_, state, peers),
       incarnations_(core_, incarnation, peers),
@@ -151,7 +148,6 @@ void RaftStage::handle(RaftStageOptions& message) {
 }
 
 void RaftStage::set_options() {
-  disk_handover_.set_stall_time(options_.disk_stall);
   administration_.hold_feature_level(options_.hold_feature_level);
   administration_.set_check_interval(ticks_.of(options_.check_interval));
 }

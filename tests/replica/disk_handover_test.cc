@@ -7,6 +7,8 @@
 #include <chrono>
 #include <utility>
 
+#include "tests/replica/lone_stages.h"
+
 namespace kvorum::replica {
 namespace {
 
@@ -29,7 +31,12 @@ raft::Core make_core() {
   return raft::Core(options, nothing);
 }
 
-struct DiskHandoverTest : testing::Test {
+struct DiskHandoverTest : testing::Test, NoClients, NoPeers {
+  void send(raft::NodeId to, peer::Message message) override {
+    peer::Request& note = std::get<peer::Request>(message);
+    EXPECT_EQ(note.id, 0U) << "nobody answers it";
+    told.emplace_back(to, std::move(note.words));
+  }
   // The other two voters grant every vote and acknowledge everything.
   void settle() {
     while (core.has_ready()) {
@@ -69,10 +76,10 @@ struct DiskHandoverTest : testing::Test {
   raft::Core core = make_core();
   NodeState state;
   std::vector<std::pair<raft::NodeId, Note>> told;
-  DiskHandover handover{core, state, [this](raft::NodeId leader, peer::Request note) {
-                          EXPECT_EQ(note.id, 0U) << "nobody answers it";
-                          told.emplace_back(leader, std::move(note.words));
-                        }};
+  RaftStageOptions options;
+  ManualClock clock;
+  Ticks ticks{options, clock.monotonic()};
+  DiskHandover handover{StageContext{core, options, ticks, clock, state, *this, *this}};
   Monotonic now{std::chrono::seconds(100)};
   std::vector<raft::NodeId> successors;  // nodes that were asked to start an election
 };
@@ -151,7 +158,7 @@ TEST_F(DiskHandoverTest, ADamagedLeaderStaysUnlessAnotherVoterIsIntact) {
 
 struct SlowDiskTest : DiskHandoverTest {
   void SetUp() override {
-    handover.set_stall_time(std::chrono::seconds(2));
+    options.disk_stall = std::chrono::seconds(2);
     lead();
   }
   // The three voters' syncs take so many milliseconds.
@@ -182,7 +189,7 @@ TEST_F(SlowDiskTest, StaysIfLittleWouldBeGained) {
   run(30, 15, 1, 1);
   run(30, 300, 100, 100);
   run(30, 300, 1, 300);
-  handover.set_stall_time({});
+  options.disk_stall = {};
   run(30, 300, 1, 1);
   EXPECT_THAT(successors, IsEmpty());
 }

@@ -59,7 +59,7 @@ void DiskHandover::advance(Monotonic now) {
     if (core_.transfer_target() == raft::kNoNode) tell_followers(now);
   } else if (state_.scrub.damaged.load()) {
     hand_over(now, "the store of this leader is damaged", false);
-  } else if (measured && stall_time_.count() > 0) {
+  } else if (measured && options_.disk_stall.count() > 0) {
     judge_speed(now);
   }
 }
@@ -75,7 +75,7 @@ void DiskHandover::tell_followers(Monotonic now) {
   told_ = core_.leader();
   told_at_ = now;
   for (const raft::NodeId member : raft::others(core_.configuration(), core_.leader())) {
-    tell_(member, {0, kDiskNote(kRefuses)});
+    peers_.tell(member, kDiskNote(kRefuses));
   }
 }
 
@@ -102,11 +102,11 @@ void DiskHandover::tell_leader(Monotonic now) {
   told_unfit_ = unfit;
   told_at_ = now;
   const char* room = state_.disk_marginal.load() ? kMarginal : kFree;
-  tell_(told_, {0, kDiskNote(unfit ? kFull : room)});
+  peers_.tell(told_, kDiskNote(unfit ? kFull : room));
   if (!sync_time_) return;
   const bool slow = now < counts_as_slow_until_ || core_.disk_stalls();
   const auto time = slow ? UINT32_MAX : *sync_time_ / std::chrono::microseconds(1);
-  tell_(told_, {0, kSyncsNote(static_cast<uint32_t>(time))});
+  peers_.tell(told_, kSyncsNote(static_cast<uint32_t>(time)));
 }
 
 bool DiskHandover::is_much_faster(raft::NodeId member) const {
@@ -122,7 +122,7 @@ void DiskHandover::judge_speed(Monotonic now) {
   const auto faster =
       std::ranges::count_if(voters, [this](raft::NodeId id) { return is_much_faster(id); });
   slow_periods_ = faster * 2 > std::ssize(voters) ? slow_periods_ + 1 : 0;
-  if (slow_periods_ < kSlowPeriods || slow_periods_ * kSyncPeriod < stall_time_) return;
+  if (slow_periods_ < kSlowPeriods || slow_periods_ * kSyncPeriod < options_.disk_stall) return;
   const std::string reason =
       fmt::format("the disk of this leader takes {} ms for a sync, much longer than the others'",
                   sync_time_.value_or(Monotonic(0)) / std::chrono::milliseconds(1));

@@ -1,31 +1,21 @@
 // DiskHandover: a leader whose disk is full, damaged or much slower than the others' hands over to
 // a voter with a good one. For this purpose every member regularly tells the leader about its disk,
-// in one-way notes. Owned and called by the raft stage; uses the core that it is given.
+// in one-way notes. Owned by the raft stage.
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "base/clock.h"
-#include "peer/messages.h"
-#include "raft/core.h"
-#include "replica/node_state.h"
-#include "replica/note.h"
+#include "replica/consensus/stage_part.h"
 
 namespace kvorum::replica {
 
-class DiskHandover {
+class DiskHandover : private ActingPart {
  public:
-  using Tell = std::function<void(raft::NodeId member, peer::Request note)>;
-  DiskHandover(raft::Core& core, const NodeState& state, Tell tell)
-      : core_(core), state_(state), tell_(std::move(tell)) {}
-
-  // See RaftStageOptions::disk_stall.
-  void set_stall_time(std::chrono::milliseconds time) { stall_time_ = time; }
+  explicit DiskHandover(const StageContext& stage) : ActingPart(stage) {}
   // Returns false if the note is about something else.
   //   note = "disk" ("free" | "full")     "full" also stands for a damaged or wrong store
   //        | "disk" "marginal"            free, but see NodeState::disk_marginal
@@ -56,10 +46,6 @@ class DiskHandover {
   void judge_speed(Monotonic now);
   bool hand_over(Monotonic now, const std::string& reason, bool to_faster);
 
-  raft::Core& core_;
-  const NodeState& state_;
-  const Tell tell_;
-  std::chrono::milliseconds stall_time_{0};
   std::map<raft::NodeId, GoodDisk> good_;
   // The last note: its receiver, its content and its time.
   raft::NodeId told_;
