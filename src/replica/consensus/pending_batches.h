@@ -33,7 +33,6 @@ class PendingBatches {
       : node_(node), incarnation_(incarnation) {}
 
   raft::NodeId node() const { return node_; }
-  uint64_t incarnation() const { return incarnation_; }
   bool empty() const { return batches_.empty(); }
   bool has_large() const;
   bool has_handed_over() const;
