@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "net/connection.h"
 #include "net/connector.h"
-#include "net/output_buffer.h"
 #include "net/timer.h"
 #include "peer/frame_reader.h"
 #include "peer/handshake.h"
@@ -42,7 +41,6 @@ class Outgoing final : public net::ConnectionHandler {
   void on_closed(net::Connection& connection, net::CloseReason reason) override;
 
  private:
-  bool has_room(size_t bytes, size_t bytes_max) const;
   void dial();
   void connected(Result<net::Fd> socket);
   void answered(const Frame& answer);

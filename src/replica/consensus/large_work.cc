@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string_view>
 #include <utility>
 
 #include "raft/configuration.h"
@@ -30,9 +29,6 @@ constexpr std::chrono::milliseconds kWritingOneMiB{125};
 constexpr std::chrono::seconds kUpToDateFor{1};
 
 }  // namespace
-
-LargeWork::LargeWork(raft::Core& core, const Ticks& ticks, NodeState& state, PeerGateway& peers)
-    : core_(core), ticks_(ticks), state_(state), peers_(peers), self_(core.status().id) {}
 
 void LargeWork::receiving() {
   if (ticks_.now() >= piece_until_tick_) receiving_from_tick_ = ticks_.after(kUnexcused);
