@@ -16,15 +16,8 @@ constexpr size_t kReportEach = 256 << 10;
 constexpr unsigned kWeightBits = 10;
 
 size_t weight(const Holder& holder) {
-  switch (holder.kind) {
-    case Holder::Kind::kStranger:
-      return holder.bytes << kWeightBits;
-    case Holder::Kind::kClient:
-      return holder.bytes;
-    case Holder::Kind::kProtected:
-      return holder.bytes >> kWeightBits;
-  }
-  return holder.bytes;
+  if (holder.kind == Holder::Kind::kStranger) return holder.bytes << kWeightBits;
+  return holder.kind == Holder::Kind::kProtected ? holder.bytes >> kWeightBits : holder.bytes;
 }
 
 }  // namespace

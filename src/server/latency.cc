@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 #include <vector>
 
 #include "base/file_text.h"
@@ -85,9 +86,7 @@ std::string_view advice(std::string_view event) {
 }  // namespace
 
 void Latency::add(std::string_view event, uint64_t unix_s, uint64_t ms) {
-  auto place = events_.find(event);
-  if (place == events_.end()) place = events_.emplace(event, Event{}).first;
-  Event& known = place->second;
+  Event& known = events_[std::string(event)];
   known.worst_ms = std::max(known.worst_ms, ms);
   std::deque<Sample>& samples = known.samples;
   if (!samples.empty() && samples.back().unix_s == unix_s) {
@@ -99,16 +98,11 @@ void Latency::add(std::string_view event, uint64_t unix_s, uint64_t ms) {
 }
 
 bool Latency::reset(std::string_view event) {
-  auto place = events_.find(event);
-  if (place == events_.end()) return false;
-  events_.erase(place);
-  return true;
+  return events_.erase(std::string(event)) > 0;
 }
 
 size_t Latency::reset() {
-  size_t count = events_.size();
-  events_.clear();
-  return count;
+  return std::exchange(events_, {}).size();
 }
 
 const Latency::Event* Latency::find(std::string_view event) const {

@@ -71,7 +71,6 @@ void LoopStats::add(const LoopStats& other) {
   watches_lost += other.watches_lost;
   events_queued += other.events_queued;
   events_sent += other.events_sent;
-  messages_sent += other.messages_sent;
   watching_transactions += other.watching_transactions;
   for (const auto& [reason, count] : other.denials) denials[reason] += count;
   tracking_clients += other.tracking_clients;

@@ -54,7 +54,6 @@ struct LoopStats {
   uint64_t watches_lost = 0;     // `lost` marks sent
   uint64_t events_queued = 0;
   uint64_t events_sent = 0;
-  uint64_t messages_sent = 0;
   uint64_t watching_transactions = 0;
   std::map<std::string_view, uint64_t> denials;  // by the reason in ACL LOG, which is a literal
   uint64_t tracking_clients = 0;

@@ -6,7 +6,6 @@
 
 #include <functional>
 #include <map>
-#include <string>
 #include <vector>
 
 #include "base/mailbox.h"

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "server/channel/bundle.h"
 
 namespace kvorum::server {
 

@@ -3,8 +3,6 @@
 // reply_bytes_max().
 #pragma once
 
-#include <chrono>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "command/executable.h"
 #include "command/spec.h"
 #include "server/client/loop_services.h"
+#include "server/client/loops.h"
 #include "server/client/scheduler/scheduler.h"
 #include "server/client_memory.h"
 #include "server/session/loop_context.h"
@@ -38,6 +37,12 @@ class Responder {
     write(writer);
     refuse_if_too_long(writer, 0);
     loop_->post_reply(request_, std::move(text));
+  }
+  void integer(int64_t number) const {
+    reply([number](resp::ReplyWriter& writer) { writer.integer(number); });
+  }
+  void error(std::string_view text) const {
+    reply([text](resp::ReplyWriter& writer) { writer.error(text); });
   }
 
  private:

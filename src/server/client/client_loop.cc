@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 #include "base/compartment.h"
 #include "base/logger.h"
@@ -15,7 +14,6 @@
 #include "server/client/dispatch/request_processor.h"
 #include "server/client/introspection/client_lines.h"
 #include "server/client/introspection/slow_notes.h"
-#include "server/client/loops.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {
@@ -121,14 +119,9 @@ ClientLoop::ClientLoop(uint32_t number, NodeServices& node, Loops& loops, net::L
       queued_event_bytes_max_(log_memory_of(config()).event_bytes) {
   offer(context_, context_.sessions, tracking_, *cluster_, reader_, memory_, migrations_, monitors_,
         output_limits_, scheduler_, streams_, subscribers_, processor_->transactions(), users_,
-        connection_drain_);
-  loops.enrol(context_);
-  loops.enrol<LoopServices>(*this);
-  loops.enrol(monitors_);
-  loops.enrol(subscribers_);
-  loops.enrol(tracking_.redirects());
-  loops.enrol(blocked_writes_);
-  loops.enrol(blocked_writes_.chains());
+        connection_drain_, blocked_writes_, blocked_writes_.chains(), tracking_.redirects(),
+        cluster_->parts(), static_cast<LoopServices&>(*this));
+  loops.enrol(*this);
   events().host(*this);
   events().on_turn_end([this] { finish_turn(); });
 }

@@ -27,6 +27,7 @@
 #include "server/client/dispatch/long_reads.h"
 #include "server/client/introspection/monitors.h"
 #include "server/client/loop_services.h"
+#include "server/client/loops.h"
 #include "server/client/memory_share.h"
 #include "server/client/migration/migrations.h"
 #include "server/client/scheduler/read_points.h"
@@ -93,8 +94,6 @@ class ClientLoop final : public Stage,
   void post_executed(uint64_t batch, const std::vector<command::ReachedRevision>& reached);
   void post_applied(raft::Index index);
 
-  uint32_t number() const { return context_.number; }
-  NodeServices& node() const { return context_.node; }
   net::EventLoop& events() { return context_.events; }
 
   // For the loop's thread only, from here on.

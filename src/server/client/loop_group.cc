@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 #include "base/logger.h"
 #include "server/channel/bundle.h"
@@ -51,7 +50,7 @@ bool LoopGroup::drain_connections(Monotonic now, std::chrono::milliseconds timeo
   if (!drain_until_) {
     // By then every write has a reply, if only an error.
     drain_until_ = now + std::min(timeout, kDrainMax) + kDrainSending;
-    post_all([](LoopServices& loop) { loop.part<ConnectionDrain>().begin(); });
+    post_to_each<ConnectionDrain>(&ConnectionDrain::begin);
   }
   if (std::ranges::all_of(loops_, [](const std::unique_ptr<ClientLoop>& loop) {
         return loop->part<ConnectionDrain>().done();
@@ -159,9 +158,8 @@ void LoopGroup::heard(raft::NodeId from, Note note) {
 }
 
 void LoopGroup::announce(std::string channel, std::string message) {
-  post_all([channel = std::move(channel), message = std::move(message)](LoopServices& loop) {
-    loop.part<Subscribers>().announce(channel, message);
-  });
+  post_to_each<Subscribers>([channel = std::move(channel), message = std::move(message)](
+                                Subscribers& each) { each.announce(channel, message); });
 }
 
 void LoopGroup::slow(replica::SlowNote note) {

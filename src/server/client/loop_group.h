@@ -2,11 +2,9 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "net/fd.h"
@@ -47,7 +45,6 @@ class LoopGroup final : public Loops {
   // The same for a socket that carries the commands of an HTTP client, or of the DNS port.
   void accept_relayed(net::Fd socket, const net::Endpoints& client, const PortPolicy& port);
 
-  void post_all(LoopServices::Task task) { post_to_each(std::move(task)); }
   LoopChannel& channel() override { return *channel_; }
   MessageExchange& messages() override { return *messages_; }
   // Any thread, also before start().

@@ -6,24 +6,27 @@
 #include <tuple>
 #include <utility>
 
-#include "server/client/loops.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
 
+class BlockedWrites;
 class ClientTracking;
 class ClusterShare;
 class LocalReader;
 class MemoryShare;
 class Migrations;
 class Monitors;
+class MoveChains;
 class OutputLimits;
 class Scheduler;
 class StreamReads;
 class Subscribers;
+class TrackingRedirects;
 class Transactions;
 class Users;
 class ConnectionDrain;
+struct ClusterParts;
 
 class LoopServices {
  public:
@@ -31,7 +34,6 @@ class LoopServices {
 
   uint32_t number() const { return part<LoopContext>().number; }
   NodeServices& node() const { return part<LoopContext>().node; }
-  // The node's loops, which are enrolled as LoopServices.
   Loops& all() const { return part<LoopContext>().loops; }
   template <class Part>
   Part& part() const {
@@ -57,7 +59,8 @@ class LoopServices {
  private:
   std::tuple<LoopContext*, SessionTable*, ClientTracking*, ClusterShare*, LocalReader*,
              MemoryShare*, Migrations*, Monitors*, OutputLimits*, Scheduler*, StreamReads*,
-             Subscribers*, Transactions*, Users*, ConnectionDrain*>
+             Subscribers*, Transactions*, Users*, ConnectionDrain*, BlockedWrites*, MoveChains*,
+             TrackingRedirects*, ClusterParts*, LoopServices*>
       parts_;
 };
 

@@ -5,14 +5,13 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <typeindex>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/mailbox.h"
 #include "base/waker.h"
 #include "replica/stage_messages.h"
+#include "server/client/loop_services.h"
 #include "server/session/loop_context.h"
 
 namespace kvorum::server {
@@ -24,17 +23,10 @@ class Loops : public replica::ClientGateway, private Stage {
  public:
   Loops() { waker_.attach(*this); }
 
-  // Each loop calls this while it is made, for its LoopContext and for the parts that are reached.
-  template <class Part>
-  void enrol(Part& part) {
-    parts_[typeid(Part)].push_back(&part);
-  }
-  void enrol(LoopContext& context) {
-    contexts_.push_back(&context);
-    enrol<LoopContext>(context);
-  }
+  // Each loop calls this while it is made.
+  void enrol(LoopServices& loop) { enrolled_.push_back(&loop); }
 
-  size_t size() const { return contexts_.size(); }
+  size_t size() const { return enrolled_.size(); }
   // The loop of the connection with this CLIENT ID, if there is such a connection.
   uint32_t number_of(uint64_t session_id) const {
     return static_cast<uint32_t>(session_id % size());
@@ -51,7 +43,7 @@ class Loops : public replica::ClientGateway, private Stage {
   // Runs `task` on the thread of one loop.
   template <class Part>
   void post_to(uint32_t loop, std::function<void(Part&)> task) {
-    contexts_[loop]->mailbox.post_call(
+    part<LoopContext>(loop).mailbox.post_call(
         [&own = part<Part>(loop), run = std::move(task)] { run(own); });
   }
   // Runs it on every loop. All loops run the tasks of several callers in the same order.
@@ -70,7 +62,7 @@ class Loops : public replica::ClientGateway, private Stage {
 
   template <class Part>
   Part& part(uint32_t loop) const {
-    return *static_cast<Part*>(parts_.at(typeid(Part))[loop]);
+    return enrolled_[loop]->part<Part>();
   }
   // The first thread that posts also distributes the tasks that others post meanwhile.
   bool drain() override {
@@ -82,8 +74,7 @@ class Loops : public replica::ClientGateway, private Stage {
     return true;
   }
 
-  std::vector<LoopContext*> contexts_;
-  std::unordered_map<std::type_index, std::vector<void*>> parts_;  // each by loop
+  std::vector<LoopServices*> enrolled_;
   std::atomic<uint64_t> clients_{0};
   std::atomic<uint64_t> turned_away_{0};
   InlineWaker waker_;
@@ -110,7 +101,8 @@ void Loops::collect(uint32_t asker, std::function<Answer(Part&)> ask,
     post_to<Part>(loop, [this, all, asker, ask, finish, loop](Part& own) {
       all->answers[loop] = ask(own);
       if (all->missing.fetch_sub(1) > 1) return;
-      contexts_[asker]->mailbox.post_call([all, finish] { finish(std::move(all->answers)); });
+      part<LoopContext>(asker).mailbox.post_call(
+          [all, finish] { finish(std::move(all->answers)); });
     });
   });
 }

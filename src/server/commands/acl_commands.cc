@@ -2,7 +2,6 @@
 
 #include <openssl/rand.h>
 
-#include "base/feature_level.h"
 #include "base/letter_case.h"
 #include "base/replace_file.h"
 #include "command/introspection/categories.h"
@@ -13,8 +12,8 @@
 #include "server/client/dispatch/dispatcher.h"
 #include "server/client/text.h"
 #include "server/client/users/users.h"
-#include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/settings/configured_users.h"
 
@@ -30,14 +29,6 @@ constexpr std::string_view kNoUsersFile =
     "ERR This Redis instance is not configured to use an ACL file. Users are replicated and "
     "survive "
     "restarts without one; to use one, set acl.file";
-
-// For subcommands with one optional argument. False: an error reply was written.
-bool has_one_option_at_most(ClientContext& client, Args args) {
-  if (args.size() <= 3) return true;
-  client.reply().error(fmt::format(
-      "ERR unknown subcommand or wrong number of arguments for '{}'. Try ACL HELP.", args[1]));
-  return false;
-}
 
 template <class Strings>
 void write_bulks(const Strings& strings, resp::ReplyWriter& reply) {
@@ -156,7 +147,7 @@ void acl_whoami(ClientContext& client, Args) {
 }
 
 void acl_cat(ClientContext& client, Args args) {
-  if (!has_one_option_at_most(client, args)) return;
+  if (args.size() > 3) return refuse_subcommand(client, "ACL", args);
   if (args.size() == 2) return write_bulks(command::category_names(), client.reply());
   const std::string category = fmt::format("@{}", lower_case(args[2].substr(0, 128)));
   if (!command::is_category(category)) {
@@ -191,7 +182,7 @@ void acl_dryrun(ClientContext& client, Args args) {
 
 void acl_genpass(ClientContext& client, Args args) {
   constexpr int64_t kBitsMax = 4096;
-  if (!has_one_option_at_most(client, args)) return;
+  if (args.size() > 3) return refuse_subcommand(client, "ACL", args);
   const std::optional<int64_t> bits =
       command::parse_integer(args.size() == 3 ? args[2] : "256", client.reply());
   if (!bits) return;
@@ -208,7 +199,7 @@ void acl_genpass(ClientContext& client, Args args) {
 }
 
 void acl_log(ClientContext& client, Args args) {
-  if (!has_one_option_at_most(client, args)) return;
+  if (args.size() > 3) return refuse_subcommand(client, "ACL", args);
   if (args.size() == 3 && same_word(args[2], "reset")) {
     return answer_from_diagnostics(client, [](Diagnostics& diagnostics, resp::ReplyWriter& reply) {
       diagnostics.acl_log().clear();
@@ -225,29 +216,26 @@ void acl_log(ClientContext& client, Args args) {
   });
 }
 
-void acl_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "ACL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "SETUSER <username> [<rule> ...]",
-      "    Create or change a user, on all nodes.",
-      "DELUSER <username> [<username> ...]",
-      "    Remove users from all nodes, and close their connections.",
-      "GETUSER <username> | LIST | USERS | WHOAMI",
-      "    Show one user, all users, their names, or this connection's.",
-      "CAT [<category>]",
-      "    List the categories, or the commands in one.",
-      "DRYRUN <username> <command> [<arg> ...]",
-      "    Tell whether the user may run the command.",
-      "GENPASS [<bits>]",
-      "    Make a random password, by default of 256 bits.",
-      "LOAD | SAVE",
-      "    Replace all users with those in acl.file, or write them there.",
-      "LOG [<count> | RESET]",
-      "    Show or forget what this node has denied.",
-      "HELP",
-      "    Print this help."};
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kAclHelp[] = {
+    "ACL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "SETUSER <username> [<rule> ...]",
+    "    Create or change a user, on all nodes.",
+    "DELUSER <username> [<username> ...]",
+    "    Remove users from all nodes, and close their connections.",
+    "GETUSER <username> | LIST | USERS | WHOAMI",
+    "    Show one user, all users, their names, or this connection's.",
+    "CAT [<category>]",
+    "    List the categories, or the commands in one.",
+    "DRYRUN <username> <command> [<arg> ...]",
+    "    Tell whether the user may run the command.",
+    "GENPASS [<bits>]",
+    "    Make a random password, by default of 256 bits.",
+    "LOAD | SAVE",
+    "    Replace all users with those in acl.file, or write them there.",
+    "LOG [<count> | RESET]",
+    "    Show or forget what this node has denied.",
+    "HELP",
+    "    Print this help."};
 
 constexpr LocalFamily kAcl{"server", "@slow"};
 constexpr LocalFamily kAclPlain = kAcl.with(command::kFlagNoScript | kLoadingStale);
@@ -286,7 +274,7 @@ constexpr command::CommandSpec kAclRows[] = {
               "[category]", acl_cat),
     local_row(kAclPlain, "acl|genpass", -2, "6.0.0", "O(1)", "Makes a random password",
               "[bits:integer]", acl_genpass),
-    help_row(kAcl.with(kLoadingStale), "acl|help", "6.0.0", acl_help),
+    help_row(kAcl.with(kLoadingStale), "acl|help", "6.0.0", show_help<kAclHelp>),
 };
 
 }  // namespace

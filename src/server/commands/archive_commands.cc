@@ -71,13 +71,10 @@ template <class Request>
 void ask_feed(ClientContext& client, Request request) {
   const Responder responder = client.reply_after_disk();
   request.done = [responder](const auto& result) {
-    responder.reply([&](resp::ReplyWriter& reply) {
-      if (!result) return reply.error("TRYAGAIN " + result.error().message);
-      write_from_feed(reply, *result);
-    });
+    if (!result) return responder.error("TRYAGAIN " + result.error().message);
+    responder.reply([&](resp::ReplyWriter& reply) { write_from_feed(reply, *result); });
   };
-  if (client.node().archive_feed->post(std::move(request))) return;
-  responder.reply([](resp::ReplyWriter& reply) { reply.error(kFeedIsBusy); });
+  if (!client.node().archive_feed->post(std::move(request))) responder.error(kFeedIsBusy);
 }
 
 void tell_feed(ClientContext& client, ArchiveFeed::Request request) {

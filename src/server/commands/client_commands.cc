@@ -3,7 +3,6 @@
 #include "server/commands/client_commands.h"
 
 #include <algorithm>
-#include <chrono>
 #include <limits>
 #include <optional>
 #include <string>
@@ -11,10 +10,10 @@
 #include "command/parse.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
-#include "server/client/client_context.h"
 #include "server/client/scheduler/scheduler.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/session/authentication.h"
 
@@ -63,19 +62,13 @@ void look_again(ClientContext& client) {
 
 // As in Redis, a second pause may change what is paused and extend the pause, but never shorten it.
 void client_pause(ClientContext& client, Args args) {
-  if (args.size() > 4) {
-    return client.reply().error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.", args[1]));
-  }
+  if (args.size() > 4) return refuse_subcommand(client, "CLIENT", args);
   const bool writes_only = args.size() == 4 && same_word(args[3], "write");
   if (args.size() == 4 && !writes_only && !same_word(args[3], "all")) {
     return client.reply().error("ERR CLIENT PAUSE mode must be WRITE or ALL");
   }
-  const std::optional<int64_t> timeout_ms = resp::parse_integer(args[2]);
-  if (!timeout_ms) {
-    return client.reply().error("ERR timeout is not an integer or out of range");
-  }
-  if (*timeout_ms < 0) return client.reply().error("ERR timeout is negative");
+  const std::optional<int64_t> timeout_ms = parse_timeout_ms(client, args[2]);
+  if (!timeout_ms) return;
   NodeServices& node = client.node();
   const int64_t now = node.clock.monotonic().count();
   constexpr int64_t kNanosecondsEach = 1'000'000;
@@ -184,78 +177,75 @@ void client_capa(ClientContext& client, Args args) {
   client.reply().ok();
 }
 
-void client_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "CACHING (YES|NO)",
-      "    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
-      "CAPA <capability> [<capability> ...]",
-      "    Announce what the client supports. This has no effect.",
-      "CONSISTENCY [LINEARIZABLE|LEASE|EVENTUAL [MAXSTALE <milliseconds>]]",
-      "    Show or set what reads of the current connection promise.",
-      "GETREDIR",
-      "    Return the client ID we are redirecting to when tracking is enabled.",
-      "GETNAME",
-      "    Return the name of the current connection.",
-      "ID",
-      "    Return the ID of the current connection.",
-      "INFO",
-      "    Return information about the current client connection.",
-      "KILL <ip:port>",
-      "    Kill connection made from <ip:port>.",
-      "KILL <option> <value> [<option> <value> [...]]",
-      "    Kill connections. Options are:",
-      "    * ADDR (<ip:port>|<unixsocket>:0)",
-      "      Kill connections made from the specified address",
-      "    * LADDR (<ip:port>|<unixsocket>:0)",
-      "      Kill connections made to specified local address",
-      "    * ID <client-id>",
-      "      Kill the connection with this ID.",
-      "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
-      "      Kill connections by type.",
-      "    * USER <username>",
-      "      Kill connections authenticated by <username>.",
-      "    * SKIPME (YES|NO)",
-      "      Skip killing current connection (default: yes).",
-      "    * MAXAGE <seconds>",
-      "      Kill connections at least this old.",
-      "    * NAME, LIB-NAME, LIB-VER, DB, IP, FLAGS, CAPA or IDLE <value>",
-      "      Kill connections with this property, or at least this idle.",
-      "    * NOT-<option> <value>",
-      "      Spare connections that match. Not for SKIPME, MAXAGE and IDLE.",
-      "LIST [options ...]",
-      "    Return information about client connections. Options:",
-      "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
-      "      Return clients of specified type.",
-      "    * ID <client-id> [<client-id> ...]",
-      "      Return the clients with these IDs.",
-      "    * The other options of KILL.",
-      "UNBLOCK <clientid> [TIMEOUT|ERROR]",
-      "    Unblock the specified blocked client.",
-      "UNPAUSE",
-      "    Stop the current client pause, resuming traffic.",
-      "PAUSE <timeout> [WRITE|ALL]",
-      "    Suspend all, or just write, clients for <timeout> milliseconds.",
-      "REPLY (ON|OFF|SKIP)",
-      "    Control the replies sent to the current connection.",
-      "SETNAME <name>",
-      "    Assign the name <name> to the current connection.",
-      "SETINFO (LIB-NAME|LIB-VER) <value>",
-      "    Tell which client library the current connection uses.",
-      "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]",
-      "         [OPTIN] [OPTOUT] [NOLOOP]",
-      "    Control server assisted client side caching.",
-      "TRACKINGINFO",
-      "    Report tracking status for the current connection.",
-      "NO-EVICT (ON|OFF)",
-      "    Protect current client connection from eviction.",
-      "NO-TOUCH (ON|OFF)",
-      "    Will not touch LRU/LFU stats when this mode is on.",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kClientHelp[] = {
+    "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "CACHING (YES|NO)",
+    "    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
+    "CAPA <capability> [<capability> ...]",
+    "    Announce what the client supports. This has no effect.",
+    "CONSISTENCY [LINEARIZABLE|LEASE|EVENTUAL [MAXSTALE <milliseconds>]]",
+    "    Show or set what reads of the current connection promise.",
+    "GETREDIR",
+    "    Return the client ID we are redirecting to when tracking is enabled.",
+    "GETNAME",
+    "    Return the name of the current connection.",
+    "ID",
+    "    Return the ID of the current connection.",
+    "INFO",
+    "    Return information about the current client connection.",
+    "KILL <ip:port>",
+    "    Kill connection made from <ip:port>.",
+    "KILL <option> <value> [<option> <value> [...]]",
+    "    Kill connections. Options are:",
+    "    * ADDR (<ip:port>|<unixsocket>:0)",
+    "      Kill connections made from the specified address",
+    "    * LADDR (<ip:port>|<unixsocket>:0)",
+    "      Kill connections made to specified local address",
+    "    * ID <client-id>",
+    "      Kill the connection with this ID.",
+    "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+    "      Kill connections by type.",
+    "    * USER <username>",
+    "      Kill connections authenticated by <username>.",
+    "    * SKIPME (YES|NO)",
+    "      Skip killing current connection (default: yes).",
+    "    * MAXAGE <seconds>",
+    "      Kill connections at least this old.",
+    "    * NAME, LIB-NAME, LIB-VER, DB, IP, FLAGS, CAPA or IDLE <value>",
+    "      Kill connections with this property, or at least this idle.",
+    "    * NOT-<option> <value>",
+    "      Spare connections that match. Not for SKIPME, MAXAGE and IDLE.",
+    "LIST [options ...]",
+    "    Return information about client connections. Options:",
+    "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+    "      Return clients of specified type.",
+    "    * ID <client-id> [<client-id> ...]",
+    "      Return the clients with these IDs.",
+    "    * The other options of KILL.",
+    "UNBLOCK <clientid> [TIMEOUT|ERROR]",
+    "    Unblock the specified blocked client.",
+    "UNPAUSE",
+    "    Stop the current client pause, resuming traffic.",
+    "PAUSE <timeout> [WRITE|ALL]",
+    "    Suspend all, or just write, clients for <timeout> milliseconds.",
+    "REPLY (ON|OFF|SKIP)",
+    "    Control the replies sent to the current connection.",
+    "SETNAME <name>",
+    "    Assign the name <name> to the current connection.",
+    "SETINFO (LIB-NAME|LIB-VER) <value>",
+    "    Tell which client library the current connection uses.",
+    "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]",
+    "         [OPTIN] [OPTOUT] [NOLOOP]",
+    "    Control server assisted client side caching.",
+    "TRACKINGINFO",
+    "    Report tracking status for the current connection.",
+    "NO-EVICT (ON|OFF)",
+    "    Protect current client connection from eviction.",
+    "NO-TOUCH (ON|OFF)",
+    "    Will not touch LRU/LFU stats when this mode is on.",
+    "HELP",
+    "    Print this help.",
+};
 
 // The Consul port sends the reply, so the client's first request cannot end up in this loop.
 void client_consul(ClientContext& client, Args) {
@@ -272,9 +262,7 @@ void client_consul(ClientContext& client, Args) {
     if (session->closing) return session->close_when_flushed();
     net::Connection& connection = *session->connection;
     if (connection.output_bytes() > 0 || connection.input_bytes() > 0) {
-      return responder.reply([](resp::ReplyWriter& reply) {
-        reply.error("ERR CLIENT CONSUL must be sent alone, and not in a pipeline");
-      });
+      return responder.error("ERR CLIENT CONSUL must be sent alone, and not in a pipeline");
     }
     node.serve_consul(connection.release());
   });
@@ -332,7 +320,7 @@ constexpr CommandSpec kClientRows[] = {
               "client|consul", 2, "7.2.0", "O(1)",
               "Switch the current connection to Consul's HTTP API", "", client_consul),
     help_row({"connection", "@slow @connection", kLoadingStale}, "client|help", "5.0.0",
-             client_help),
+             show_help<kClientHelp>),
 };
 
 }  // namespace

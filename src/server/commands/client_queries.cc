@@ -139,15 +139,8 @@ void client_kill(ClientContext& client, Args args) {
   const bool kills_itself =
       !parsed->skips_asker().value_or(true) &&
       parsed->matches(client.session(), client.loop().part<LoopContext>().now(), true);
-  auto kill = [filter = *parsed, self = client.session().id](LoopServices& loop) {
-    int64_t killed = 0;
-    loop.part<SessionTable>().for_each([&](Session& session) {
-      if (session.id == self || session.connection->closed()) return;
-      if (!filter.matches(session, loop.part<LoopContext>().now())) return;
-      loop.part<ConnectionDrain>().expel(session);
-      ++killed;
-    });
-    return killed;
+  auto kill = [filter = *parsed, self = client.session().id](ClusterParts& loop) {
+    return std::ssize(kill_clients(loop, filter, self));
   };
   auto answer = [responder = client.reply_later(), by_address_alone](int64_t killed) {
     responder.reply([&](resp::ReplyWriter& reply) {
@@ -176,7 +169,7 @@ void client_kill(ClientContext& client, Args args) {
     if (static_cast<size_t>(killed) >= named) return answer(killed);
     loop.part<ClusterShare>().scatter_gather().ask_others(question({}), add_others);
   };
-  client.loop().all().collect<LoopServices, int64_t>(client.loop().number(), kill, finish);
+  client.loop().all().collect<ClusterParts, int64_t>(client.loop().number(), kill, finish);
   if (kills_itself) client.close_after_reply();
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <vector>
 
 #include "base/key_slot.h"
 #include "command/acl/permissions.h"

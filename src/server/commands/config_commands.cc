@@ -13,7 +13,9 @@
 #include "server/client/text.h"
 #include "server/client/users/users.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
+#include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
 #include "server/settings/configured_users.h"
 #include "server/settings/option_settings.h"
@@ -29,11 +31,7 @@ using command::CommandSpec;
 void config_get(ClientContext& client, Args args) {
   auto found = client.node().settings.get(args.subspan(2));
   client.loop().part<ClusterShare>().settings().show(found);
-  client.reply().map(found.size());
-  for (const auto& [name, value] : found) {
-    client.reply().bulk(name);
-    client.reply().bulk(value);
-  }
+  write_text_map(client.reply(), found);
 }
 
 void write_status(const Status& status, resp::ReplyWriter& reply) {
@@ -104,7 +102,7 @@ void change_cluster(ClientContext& client, std::shared_ptr<const OptionChange> c
     };
     logged ? loop.part<ClusterShare>().settings().spread(answer) : answer();
   };
-  loop.part<ClusterShare>().settings().change(session, wanted, applied);
+  loop.part<ClusterShare>().settings().send(wanted, &session, applied);
 }
 
 void config_set(ClientContext& client, Args args) {
@@ -150,7 +148,7 @@ Status rewrite_options(ClientContext& client) {
   const Users& users = client.loop().part<Users>();
   Config config = *node.settings.snapshot();
   const bool writes_users = config.redis.has_conf && config.acl.file.empty() &&
-                            users.knows_the_cluster() && !users.are_shared();
+                            knows_the_cluster(node.state) && !users.are_shared();
   if (!writes_users) return node.settings.rewrite();
   config.redis.users = current_user_lines(users, config);
   if (const auto readable = read_configured_users(config, node.table); !readable) {
@@ -184,22 +182,19 @@ void config_resetstat(ClientContext& client, Args) {
       });
 }
 
-void config_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "GET <pattern>",
-      "    Return parameters matching the glob-like <pattern> and their values.",
-      "SET <directive> <value>",
-      "    Set the configuration <directive> to <value>.",
-      "RESETSTAT",
-      "    Reset statistics reported by the INFO command.",
-      "REWRITE",
-      "    Rewrite the configuration file.",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kConfigHelp[] = {
+    "CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "GET <pattern>",
+    "    Return parameters matching the glob-like <pattern> and their values.",
+    "SET <directive> <value>",
+    "    Set the configuration <directive> to <value>.",
+    "RESETSTAT",
+    "    Reset statistics reported by the INFO command.",
+    "REWRITE",
+    "    Rewrite the configuration file.",
+    "HELP",
+    "    Print this help.",
+};
 
 constexpr LocalFamily kConfig = kServerAdmin.with(kLoadingStale);
 
@@ -218,7 +213,7 @@ constexpr CommandSpec kConfigRows[] = {
               "Reset the statistics that INFO reports", "", config_resetstat),
     local_row(kConfig, "config|rewrite", 2, "2.8.0", "O(N) where N is the size of the file",
               "Write what CONFIG SET changed to the configuration file", "", config_rewrite),
-    help_row({"server", "@slow", kLoadingStale}, "config|help", "5.0.0", config_help),
+    help_row({"server", "@slow", kLoadingStale}, "config|help", "5.0.0", show_help<kConfigHelp>),
 };
 
 }  // namespace

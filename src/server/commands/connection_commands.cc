@@ -1,10 +1,8 @@
 // PING, ECHO, AUTH, HELLO, SELECT, QUIT, RESET, READONLY, READWRITE.
 
 #include <optional>
-#include <string>
 
 #include "command/parse.h"
-#include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/connection_drain.h"
 #include "server/client/delivery/subscribers.h"
@@ -13,7 +11,6 @@
 #include "server/client/users/users.h"
 #include "server/command_limits.h"
 #include "server/commands/command_rows.h"
-#include "server/node_services.h"
 #include "server/session/authentication.h"
 
 namespace kvorum::server {

@@ -17,7 +17,7 @@
 #include "server/client/text.h"
 #include "server/client/waiting/stream_reads.h"
 #include "server/commands/command_rows.h"
-#include "server/commands/selections.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/reads/local_reader.h"
 #include "server/reads/read_rules.h"
@@ -133,10 +133,7 @@ void xlen(ClientContext& client, Args args) {
 }
 
 void xinfo_stream(ClientContext& client, Args args) {
-  if (args.size() > 3) {
-    return client.reply().error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try XINFO HELP.", args[1]));
-  }
+  if (args.size() > 3) return refuse_subcommand(client, "XINFO", args);
   ask_about_all<InfoQuestion>(client, args[2]);
 }
 
@@ -147,24 +144,6 @@ struct ReadRequest {
   Args names;
   Args ids;
 };
-
-bool parse_block(ClientContext& client, std::string_view text, ReadRequest& request) {
-  request.block_ms = resp::parse_integer(text);
-  if (!request.block_ms) {
-    client.reply().error("ERR timeout is not an integer or out of range");
-  } else if (*request.block_ms < 0) {
-    client.reply().error("ERR timeout is negative");
-  } else {
-    return true;
-  }
-  return false;
-}
-
-bool parse_read_count(ClientContext& client, std::string_view text, ReadRequest& request) {
-  const std::optional<int64_t> count = command::parse_integer(text, client.reply());
-  if (count) request.most = *count > 0 ? static_cast<uint64_t>(*count) : kUnlimited;
-  return count.has_value();
-}
 
 bool parse_streams(ClientContext& client, Args streams, ReadRequest& request) {
   if (streams.size() % 2 != 0) {
@@ -183,9 +162,12 @@ bool parse_read(ClientContext& client, Args args, ReadRequest& request) {
   for (size_t i = 1; i + 1 < args.size(); i += 2) {
     if (same_word(args[i], "streams")) return parse_streams(client, args.subspan(i + 1), request);
     if (same_word(args[i], "block")) {
-      if (!parse_block(client, args[i + 1], request)) return false;
+      request.block_ms = parse_timeout_ms(client, args[i + 1]);
+      if (!request.block_ms) return false;
     } else if (same_word(args[i], "count")) {
-      if (!parse_read_count(client, args[i + 1], request)) return false;
+      const std::optional<int64_t> count = command::parse_integer(args[i + 1], client.reply());
+      if (!count) return false;
+      request.most = *count > 0 ? static_cast<uint64_t>(*count) : kUnlimited;
     } else {
       break;
     }

@@ -13,6 +13,7 @@
 #include "server/rdb/dump_saver.h"
 #include "server/session/authentication.h"
 #include "server/topology/replication.h"
+#include "state/key_store.h"
 
 namespace kvorum::server {
 
@@ -369,6 +370,20 @@ bool wants(const InfoRequest& request, const Section& section) {
 }
 
 }  // namespace
+
+// Counts from a view that was lost are still good enough to show.
+KeyCounts count_keys(LocalReader& reader) {
+  KeyCounts all;
+  static_cast<void>(reader.look([&all](const command::DataView& view) {
+    const command::KeyStore keys(view);
+    all.clear();
+    for (const uint32_t database : view.databases().in_use()) {
+      const command::Databases::Counts counts = keys.counts(database);
+      if (counts.keys != 0) all.emplace_back(database, counts);
+    }
+  }));
+  return all;
+}
 
 bool shows_role(const InfoRequest& request) {
   return wants(request, *std::ranges::find(kSections, &replication_section, &Section::write));

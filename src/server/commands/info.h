@@ -6,22 +6,26 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "server/loop_stats.h"
 #include "server/node_services.h"
+#include "server/reads/local_reader.h"
 #include "state/cache/caches.h"
 #include "state/databases.h"
 
 namespace kvorum::server {
 
+// By database, for those with keys.
+using KeyCounts = std::vector<std::pair<uint32_t, command::Databases::Counts>>;
+KeyCounts count_keys(LocalReader& reader);
+
 struct InfoRequest {
   // Lower case: section names, "default", "all", "everything". Empty is "default".
   std::vector<std::string> sections;
-  std::vector<std::pair<uint32_t, command::Databases::Counts>> databases;  // those with keys
-  std::shared_ptr<const Topology> topology;                                // only if shows_role()
+  KeyCounts databases;
+  std::shared_ptr<const Topology> topology;  // only if shows_role()
   command::Caches caches;
   uint32_t database = 0;  // that the client has selected
 };

@@ -9,8 +9,8 @@
 #include "base/letter_case.h"
 #include "server/client/client_context.h"
 #include "server/client/text.h"
-#include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 
 namespace kvorum::server {
@@ -120,52 +120,42 @@ std::set<const CommandSpec*> chosen_rows(const command::CommandTable& table, Arg
 }
 
 void latency_histogram(ClientContext& client, Args args) {
-  auto rows = chosen_rows(client.node().table, args.subspan(2));
-  Responder responder = client.reply_later();
-  client.loop().all().collect<LoopServices, LoopStats>(
-      client.loop().number(), [](LoopServices& loop) { return loop.collect_stats(); },
-      [responder, rows = std::move(rows)](std::vector<LoopStats> loops) {
-        LoopStats all;
-        for (const LoopStats& stats : loops) all.add(stats);
-        std::map<std::string_view, const CommandStats*> called;
-        for (const CommandSpec* row : rows) {
-          auto stats = all.by_command.find(row);
-          if (stats == all.by_command.end() || stats->second.calls == 0) continue;
-          called.emplace(row->name, &stats->second);
-        }
-        responder.reply([&](resp::ReplyWriter& reply) {
-          reply.map(called.size());
-          for (const auto& [name, stats] : called) {
-            reply.bulk(name);
-            write_histogram(*stats, reply);
-          }
-        });
-      });
+  const auto rows = chosen_rows(client.node().table, args.subspan(2));
+  answer_from_stats(client, [rows](const LoopStats& all, resp::ReplyWriter& reply) {
+    std::map<std::string_view, const CommandStats*> called;
+    for (const CommandSpec* row : rows) {
+      auto stats = all.by_command.find(row);
+      if (stats == all.by_command.end() || stats->second.calls == 0) continue;
+      called.emplace(row->name, &stats->second);
+    }
+    reply.map(called.size());
+    for (const auto& [name, stats] : called) {
+      reply.bulk(name);
+      write_histogram(*stats, reply);
+    }
+  });
 }
 
-void latency_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "LATENCY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "DOCTOR",
-      "    Return a human readable latency analysis report.",
-      "GRAPH <event>",
-      "    Return an ASCII latency graph for the <event> class.",
-      "HISTORY <event>",
-      "    Return time-latency samples for the <event> class.",
-      "LATEST",
-      "    Return the latest latency samples for all events.",
-      "RESET [<event> ...]",
-      "    Reset latency data of one or more <event> classes.",
-      "    (default: reset all data for all event classes)",
-      "HISTOGRAM [COMMAND ...]",
-      "    Return a cumulative distribution of latencies in the format of a histogram for the "
-      "specified command names.",
-      "    If no commands are specified then all histograms are replied.",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kLatencyHelp[] = {
+    "LATENCY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "DOCTOR",
+    "    Return a human readable latency analysis report.",
+    "GRAPH <event>",
+    "    Return an ASCII latency graph for the <event> class.",
+    "HISTORY <event>",
+    "    Return time-latency samples for the <event> class.",
+    "LATEST",
+    "    Return the latest latency samples for all events.",
+    "RESET [<event> ...]",
+    "    Reset latency data of one or more <event> classes.",
+    "    (default: reset all data for all event classes)",
+    "HISTOGRAM [COMMAND ...]",
+    "    Return a cumulative distribution of latencies in the format of a histogram for the "
+    "specified command names.",
+    "    If no commands are specified then all histograms are replied.",
+    "HELP",
+    "    Print this help.",
+};
 
 constexpr std::string_view kSpecial =
     "nondeterministic_output request_policy:all_nodes response_policy:special";
@@ -189,7 +179,7 @@ constexpr CommandSpec kLatencyRows[] = {
     local_row(kLatency, "latency|histogram", -2, "7.0.0", "O(N) where N is the number of commands",
               "Get how the durations of commands are distributed", "[command [command ...]]",
               latency_histogram, kSpecial),
-    help_row({"server", "@slow", kLoadingStale}, "latency|help", "2.8.13", latency_help),
+    help_row({"server", "@slow", kLoadingStale}, "latency|help", "2.8.13", show_help<kLatencyHelp>),
 };
 
 }  // namespace

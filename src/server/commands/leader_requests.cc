@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "replica/raft_stage.h"
-#include "server/client/client_context.h"
 #include "server/client/users/users.h"
 #include "server/node_services.h"
 #include "server/session/authentication.h"

@@ -7,11 +7,10 @@
 
 #include "server/client/client_context.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/info.h"
 #include "server/node_services.h"
 #include "server/process_memory.h"
 #include "server/reads/local_reader.h"
-#include "state/database.h"
-#include "state/key_store.h"
 
 namespace kvorum::server {
 
@@ -19,24 +18,14 @@ namespace {
 
 using command::Args;
 
-uint64_t keys_in_all_databases(LocalReader& reader) {
-  uint64_t count = 0;
-  // Counts from a view that was lost are still good enough to show.
-  static_cast<void>(reader.look([&count](const command::DataView& view) {
-    const command::KeyStore keys(view);
-    count = 0;
-    for (const uint32_t database : view.databases().in_use()) count += keys.counts(database).keys;
-  }));
-  return count;
-}
-
 // The data set is the part of the data that is in memory.
 void memory_stats(ClientContext& client, Args /*args*/) {
   const uint64_t used = allocated_bytes();
   const uint64_t resident = process_memory("VmRSS");
   const uint64_t peak = std::max(used, process_memory("VmHWM"));
   const uint64_t data = std::min(used, client.node().store.stats().cache_bytes_used);
-  const uint64_t keys = keys_in_all_databases(client.loop().part<LocalReader>());
+  uint64_t keys = 0;
+  for (const auto& each : count_keys(client.loop().part<LocalReader>())) keys += each.second.keys;
   const auto ratio = [](uint64_t part, uint64_t whole) {
     return whole == 0 ? 0.0 : static_cast<double>(part) / static_cast<double>(whole);
   };

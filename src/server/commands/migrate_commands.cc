@@ -9,7 +9,6 @@
 #include "server/client/migration/migrations.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
-#include "server/node_services.h"
 
 namespace kvorum::server {
 

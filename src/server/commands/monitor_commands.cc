@@ -3,7 +3,6 @@
 #include "server/client/client_context.h"
 #include "server/client/introspection/monitors.h"
 #include "server/commands/command_rows.h"
-#include "server/node_services.h"
 
 namespace kvorum::server {
 

@@ -13,7 +13,7 @@
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/delivery/subscribers.h"
 #include "server/commands/command_rows.h"
-#include "server/commands/selections.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/reads/local_reader.h"
 #include "server/watch/history_scan.h"
@@ -265,32 +265,26 @@ void pubsub_numpat(ClientContext& client, Args) {
   client.loop().part<ClusterShare>().scatter_gather().ask_all(
       client.session(), {query::kPatterns},
       [responder = client.reply_later()](const QueryWords& names) {
-        responder.reply(
-            [count = Names(names.begin(), names.end()).size()](resp::ReplyWriter& reply) {
-              reply.integer(static_cast<int64_t>(count));
-            });
+        responder.integer(std::ssize(Names(names.begin(), names.end())));
       });
 }
 
-void pubsub_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "CHANNELS [<pattern>]",
-      "    Return the currently active channels matching a <pattern> (default: '*').",
-      "NUMPAT",
-      "    Return number of subscriptions to patterns.",
-      "NUMSUB [<channel> ...]",
-      "    Return the number of subscribers for the specified channels, excluding",
-      "    pattern subscriptions(default: no channels).",
-      "SHARDCHANNELS [<pattern>]",
-      "    Return the currently active shard level channels matching a <pattern> (default: '*').",
-      "SHARDNUMSUB [<shardchannel> ...]",
-      "    Return the number of subscribers for the specified shard level channel(s)",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kPubSubHelp[] = {
+    "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "CHANNELS [<pattern>]",
+    "    Return the currently active channels matching a <pattern> (default: '*').",
+    "NUMPAT",
+    "    Return number of subscriptions to patterns.",
+    "NUMSUB [<channel> ...]",
+    "    Return the number of subscribers for the specified channels, excluding",
+    "    pattern subscriptions(default: no channels).",
+    "SHARDCHANNELS [<pattern>]",
+    "    Return the currently active shard level channels matching a <pattern> (default: '*').",
+    "SHARDNUMSUB [<shardchannel> ...]",
+    "    Return the number of subscribers for the specified shard level channel(s)",
+    "HELP",
+    "    Print this help.",
+};
 
 constexpr LocalFamily kPubSub = LocalFamily{"pubsub", "@pubsub @slow",
                                             command::kFlagPubSub | command::kFlagNoScript |
@@ -350,7 +344,7 @@ constexpr CommandSpec kPubSubRows[] = {
     local_row(kCounts, "pubsub|shardnumsub", -2, "7.0.0", "O(N) for the SHARDNUMSUB subcommand.",
               "Get the count of subscribers for shard channels",
               "[shardchannel [shardchannel ...]]", pubsub_numsub<true>),
-    help_row({"pubsub", "@slow", kLoadingStale}, "pubsub|help", "6.2.0", pubsub_help),
+    help_row({"pubsub", "@slow", kLoadingStale}, "pubsub|help", "6.2.0", show_help<kPubSubHelp>),
 };
 
 }  // namespace

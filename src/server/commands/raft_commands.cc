@@ -4,7 +4,6 @@
 #include <optional>
 #include <string>
 
-#include "base/feature_level.h"
 #include "command/parse.h"
 #include "net/connection.h"
 #include "raft/configuration.h"
@@ -18,6 +17,7 @@
 #include "server/commands/archive_commands.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/leader_requests.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/peer_services.h"
 #include "server/writes/auditing.h"
@@ -47,14 +47,6 @@ struct Pair {
   std::string_view name;
   std::string value;
 };
-
-void write_map(resp::ReplyWriter& reply, const std::vector<Pair>& pairs) {
-  reply.map(pairs.size());
-  for (const Pair& pair : pairs) {
-    reply.bulk(pair.name);
-    reply.bulk(pair.value);
-  }
-}
 
 std::vector<Pair> describe(const raft::CoreStatus& status, NodeServices& node) {
   const replica::NodeState& state = node.state;
@@ -94,7 +86,8 @@ void status(ClientContext& client, Args) {
   Responder responder = client.reply_later();
   NodeServices& node = client.node();
   node.raft.post(replica::RaftStage::Inspect{[responder, &node](const raft::CoreStatus& status) {
-    responder.reply([&](resp::ReplyWriter& reply) { write_map(reply, describe(status, node)); });
+    responder.reply(
+        [&](resp::ReplyWriter& reply) { write_text_map(reply, describe(status, node)); });
   }});
 }
 
@@ -115,7 +108,7 @@ void write_members(resp::ReplyWriter& reply, const raft::CoreStatus& status,
     for (const auto& [name, value] : facts) pairs.push_back({name, value});
     pairs.push_back({"reachable", peers.reaches(member.id) ? "yes" : "no"});
     pairs.push_back({"site", member.site});
-    write_map(reply, pairs);
+    write_text_map(reply, pairs);
   }
 }
 
@@ -132,17 +125,8 @@ void members(ClientContext& client, Args) {
   node.raft.post(replica::RaftStage::Change{replica::DescribeMembers{}, told});
 }
 
-replica::Completion answer(const Responder& responder) {
-  return [responder](Status done) {
-    responder.reply([&](resp::ReplyWriter& reply) {
-      if (done) return reply.ok();
-      reply.error("ERR " + done.error().message);
-    });
-  };
-}
-
 void snapshot(ClientContext& client, Args) {
-  client.node().snapshotter.post_checkpoint(answer(client.reply_after_disk()));
+  client.node().snapshotter.post_checkpoint(answer_after_disk(client));
 }
 
 constexpr command::Waiver kStaleBackupWaiver{
@@ -166,7 +150,7 @@ void backup(ClientContext& client, Args args) {
   if (!folder) return client.reply().error("ERR " + folder.error().message);
   const replica::BackupOrder order{*folder, raft::Index(node.state.applied_index.load()), stale};
   node.snapshotter.post_checkpoint(
-      [&node, order, done = answer(client.reply_after_disk())](const Status& taken) {
+      [&node, order, done = answer_after_disk(client)](const Status& taken) {
         taken ? node.backup_writer->post(order, done) : done(taken);
       });
 }
@@ -259,9 +243,7 @@ void take_over(ClientContext& client, Args args) {
     if (audited) report ? audited->note("done") : audited->note_error(report.error().message);
     responder.reply([&](resp::ReplyWriter& reply) {
       if (!report) return reply.error(report.error().message);
-      std::vector<Pair> pairs;
-      for (const auto& [name, value] : *report) pairs.push_back({name, value});
-      write_map(reply, pairs);
+      write_text_map(reply, *report);
     });
   };
   // Other takeovers are for a cluster without a leader, which could not check anything.
@@ -289,55 +271,52 @@ void peer_secret(ClientContext& client, Args) {
   secret ? client.reply().bulk(*secret) : client.reply().error(secret.error().message);
 }
 
-void help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "RAFT <subcommand> [<arg> ...]. Subcommands are:",
-      "STATUS",
-      "    This node's role, term, leader, indexes, lease, log and snapshot.",
-      "MEMBERS",
-      "    Every member with its addresses, kind, how far it is, and why a learner is one.",
-      "ADD <peer address>",
-      "    Add the node that waits there, started with --join, as a learner. Learners that have "
-      "caught",
-      "    up become voters, as long as the number of voters stays odd.",
-      "SECRET",
-      "    The secret that a new member needs as raft.secret once clients must log in.",
-      "REMOVE <id>",
-      "    Take a member out of the cluster, if a majority of the other voters answers. It stops.",
-      "PROMOTE <id>",
-      "    Make a learner a voter as soon as it has caught up, also when their number becomes "
-      "even.",
-      "DEMOTE <id>",
-      "    Make a member a read replica, which has no vote until it is promoted.",
-      "MOVE <site>",
-      "    Move the voters and the leader to a site. Members elsewhere become read replicas.",
-      "TAKEOVER [YES] [PLAN <plan>] [GIVEUP <id> [<id> ...]]",
-      "    If the voters are gone: go on with the members that answer, with voters at this site.",
-      "    Writes that none of them has are lost. Without YES, only show what would happen.",
-      "    With PLAN, only do what that preview showed. GIVEUP names missing standby members.",
-      "TAKEOVER YIELD <cluster> [YES]",
-      "    If two takeovers have both accepted writes: stop this cluster, so that the other goes "
-      "on.",
-      "TRANSFER [<id>]",
-      "    Hand leadership over, to that voter or to the one that is furthest.",
-      "CHECK",
-      "    Compare the state of all members now. One that differs from the majority is rebuilt.",
-      "SNAPSHOT",
-      "    Take a checkpoint now and drop the log that it makes superfluous.",
-      "BACKUP <name> [STALE]",
-      "    Take a checkpoint and copy it to a new folder <name> in node.backup_dir, by default "
-      "beside",
-      "    the data folder. 'kvorum restore' makes a new cluster from it. If node.backup_dir is",
-      "    not set, a client on the node's machine may also give any path outside the data folder.",
-      "    It has every acknowledged write, or fails. STALE copies whatever this node has.",
-      "ARCHIVE FORGET <name>",
-      "    Stop keeping the log for a retired archive, and drop its metric. The other forms",
-      "    of ARCHIVE serve 'kvorum backup --archive'.",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kRaftHelp[] = {
+    "RAFT <subcommand> [<arg> ...]. Subcommands are:",
+    "STATUS",
+    "    This node's role, term, leader, indexes, lease, log and snapshot.",
+    "MEMBERS",
+    "    Every member with its addresses, kind, how far it is, and why a learner is one.",
+    "ADD <peer address>",
+    "    Add the node that waits there, started with --join, as a learner. Learners that have "
+    "caught",
+    "    up become voters, as long as the number of voters stays odd.",
+    "SECRET",
+    "    The secret that a new member needs as raft.secret once clients must log in.",
+    "REMOVE <id>",
+    "    Take a member out of the cluster, if a majority of the other voters answers. It stops.",
+    "PROMOTE <id>",
+    "    Make a learner a voter as soon as it has caught up, also when their number becomes "
+    "even.",
+    "DEMOTE <id>",
+    "    Make a member a read replica, which has no vote until it is promoted.",
+    "MOVE <site>",
+    "    Move the voters and the leader to a site. Members elsewhere become read replicas.",
+    "TAKEOVER [YES] [PLAN <plan>] [GIVEUP <id> [<id> ...]]",
+    "    If the voters are gone: go on with the members that answer, with voters at this site.",
+    "    Writes that none of them has are lost. Without YES, only show what would happen.",
+    "    With PLAN, only do what that preview showed. GIVEUP names missing standby members.",
+    "TAKEOVER YIELD <cluster> [YES]",
+    "    If two takeovers have both accepted writes: stop this cluster, so that the other goes "
+    "on.",
+    "TRANSFER [<id>]",
+    "    Hand leadership over, to that voter or to the one that is furthest.",
+    "CHECK",
+    "    Compare the state of all members now. One that differs from the majority is rebuilt.",
+    "SNAPSHOT",
+    "    Take a checkpoint now and drop the log that it makes superfluous.",
+    "BACKUP <name> [STALE]",
+    "    Take a checkpoint and copy it to a new folder <name> in node.backup_dir, by default "
+    "beside",
+    "    the data folder. 'kvorum restore' makes a new cluster from it. If node.backup_dir is",
+    "    not set, a client on the node's machine may also give any path outside the data folder.",
+    "    It has every acknowledged write, or fails. STALE copies whatever this node has.",
+    "ARCHIVE FORGET <name>",
+    "    Stop keeping the log for a retired archive, and drop its metric. The other forms",
+    "    of ARCHIVE serve 'kvorum backup --archive'.",
+    "HELP",
+    "    Print this help.",
+};
 
 constexpr command::Waiver kArchiveWaiver{
     may_serve_stale,
@@ -383,7 +362,7 @@ constexpr CommandSpec kRaftRows[] = {
                   .needs(command::Needs::kAllWrites, &kArchiveWaiver),
               "raft|archive", -4, "7.0.0", "O(N) where N is the size of the reply",
               "Serve an archive of the log", "action argument [argument ...]", serve_archiver),
-    help_row(kServerAdmin, "raft|help", "7.0.0", help),
+    help_row(kServerAdmin, "raft|help", "7.0.0", show_help<kRaftHelp>),
 };
 
 }  // namespace

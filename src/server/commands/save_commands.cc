@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
 
 #include "replica/snapshotter.h"
 #include "server/client/client_context.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/rdb/dump_saver.h"
 
@@ -27,12 +27,7 @@ void lastsave(ClientContext& client, Args) {
 }
 
 void save(ClientContext& client, Args) {
-  const auto answer = [responder = client.reply_after_disk()](const Status& saved) {
-    responder.reply([&](resp::ReplyWriter& reply) {
-      if (saved) return reply.ok();
-      reply.error("ERR " + saved.error().message);
-    });
-  };
+  const auto answer = answer_after_disk(client);
   DumpSaver* const saver = client.node().dump_saver;
   if (saver == nullptr) return client.node().snapshotter.post_checkpoint(answer);
   client.node().snapshotter.post_checkpoint({});
@@ -85,9 +80,7 @@ void save_and_shut_down(ClientContext& client, ShutdownMode mode) {
       saves_dump(mode),
       [on_loop, &loop = client.loop(), responder = client.reply_later()](const Status& saved) {
         if (saved) return loop.post_task(on_loop);
-        responder.reply([](resp::ReplyWriter& reply) {
-          reply.error("ERR Errors trying to SHUTDOWN. Check logs.");
-        });
+        responder.error("ERR Errors trying to SHUTDOWN. Check logs.");
       });
 }
 

@@ -4,7 +4,6 @@
 #include <optional>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "base/letter_case.h"
 #include "command/parse.h"
@@ -13,9 +12,9 @@
 #include "server/client/client_context.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/connection_drain.h"
-#include "server/client/text.h"
 #include "server/commands/command_rows.h"
 #include "server/commands/info.h"
+#include "server/commands/shared_steps.h"
 #include "server/node_services.h"
 #include "server/reads/local_reader.h"
 #include "server/topology/replication.h"
@@ -35,28 +34,12 @@ void info(ClientContext& client, Args args) {
   NodeServices& node = client.node();
   if (shows_role(request))
     request.topology = client.loop().part<ConnectionDrain>().show_role(client.session());
-  // Counts from a view that was lost are still good enough to show.
-  static_cast<void>(
-      client.loop().part<LocalReader>().look([&request](const command::DataView& view) {
-        const command::KeyStore keys(view);
-        request.databases.clear();
-        for (const uint32_t database : view.databases().in_use()) {
-          const command::Databases::Counts counts = keys.counts(database);
-          if (counts.keys != 0) request.databases.emplace_back(database, counts);
-        }
-      }));
+  request.databases = count_keys(client.loop().part<LocalReader>());
   request.caches = client.loop().part<ClusterShare>().settings().caches();
   request.database = client.session().database;
-  Responder responder = client.reply_later();
-  client.loop().all().collect<LoopServices, LoopStats>(
-      client.loop().number(), [](LoopServices& loop) { return loop.collect_stats(); },
-      [responder, request, &node](std::vector<LoopStats> loops) {
-        LoopStats all;
-        for (const LoopStats& stats : loops) all.add(stats);
-        responder.reply([&](resp::ReplyWriter& reply) {
-          reply.verbatim("txt", info_text(request, node, all));
-        });
-      });
+  answer_from_stats(client, [request, &node](const LoopStats& all, resp::ReplyWriter& reply) {
+    reply.verbatim("txt", info_text(request, node, all));
+  });
 }
 
 void time(ClientContext& client, Args) {
@@ -106,9 +89,8 @@ class ReplicaWaiter final : public Waiter {
 void wait_for_replicas(ClientContext& client, bool of_disks, int64_t replicas,
                        std::string_view timeout_text) {
   using std::chrono::milliseconds;
-  const std::optional<int64_t> timeout_ms = resp::parse_integer(timeout_text);
-  if (!timeout_ms) return client.reply().error("ERR timeout is not an integer or out of range");
-  if (*timeout_ms < 0) return client.reply().error("ERR timeout is negative");
+  const std::optional<int64_t> timeout_ms = parse_timeout_ms(client, timeout_text);
+  if (!timeout_ms) return;
   const ReplicaWaiter waiter(client.node().state, replicas, of_disks);
   // A transaction never waits.
   if (waiter.has_enough() || client.session().running) return waiter.write_timeout(client.reply());
@@ -136,16 +118,13 @@ void module_list(ClientContext& client, Args) {
   client.reply().array(0);
 }
 
-void module_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "MODULE has these subcommands:",
-      "LIST",
-      "    Return an empty list, because kvorum loads no modules.",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kModuleHelp[] = {
+    "MODULE has these subcommands:",
+    "LIST",
+    "    Return an empty list, because kvorum loads no modules.",
+    "HELP",
+    "    Print this help.",
+};
 
 // Whether DEBUG is allowed. Otherwise writes Redis' error.
 bool may_debug(ClientContext& client) {
@@ -217,7 +196,7 @@ constexpr CommandSpec kServerRows[] = {
     container_row({"server", "@slow"}, "module", "4.0.0", "A container for module commands"),
     local_row(kServerAdmin, "module|list", 2, "4.0.0", "O(1)", "List the modules: there are none",
               "", module_list),
-    help_row({"server", "@slow", kLoadingStale}, "module|help", "5.0.0", module_help),
+    help_row({"server", "@slow", kLoadingStale}, "module|help", "5.0.0", show_help<kModuleHelp>),
     local_row({"server", "@read @fast", command::kFlagReadOnly | command::kFlagFast}, "lolwut", -1,
               "5.0.0", "O(1)", "Display some computer art and the version", "[VERSION version]",
               lolwut),

@@ -7,8 +7,8 @@
 #include "resp/decimal.h"
 #include "server/client/client_context.h"
 #include "server/client/text.h"
-#include "server/commands/ask_diagnostics.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/shared_steps.h"
 
 namespace kvorum::server {
 
@@ -86,11 +86,7 @@ void commandlog_help(ClientContext& client, Args) {
 }
 
 void slowlog_get(ClientContext& client, Args args) {
-  if (args.size() > 3) {
-    return client.reply().error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try SLOWLOG HELP.",
-        args[1]));
-  }
+  if (args.size() > 3) return refuse_subcommand(client, "SLOWLOG", args);
   constexpr int64_t kCountDefault = 10;
   const std::optional<int64_t> count =
       args.size() == 3 ? resp::parse_integer(args[2]) : kCountDefault;
@@ -105,23 +101,20 @@ void slowlog_reset(ClientContext& client, Args) {
   answer_log_reset(client, &Diagnostics::slow_log);
 }
 
-void slowlog_help(ClientContext& client, Args) {
-  static constexpr std::string_view kLines[] = {
-      "SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-      "GET [<count>]",
-      "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
-      "    Entries are made of:",
-      "    id, timestamp, time in microseconds, arguments array, client IP and port,",
-      "    client name",
-      "LEN",
-      "    Return the length of the slowlog.",
-      "RESET",
-      "    Reset the slowlog.",
-      "HELP",
-      "    Print this help.",
-  };
-  client.reply().simple_lines(kLines);
-}
+constexpr std::string_view kSlowLogHelp[] = {
+    "SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "GET [<count>]",
+    "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
+    "    Entries are made of:",
+    "    id, timestamp, time in microseconds, arguments array, client IP and port,",
+    "    client name",
+    "LEN",
+    "    Return the length of the slowlog.",
+    "RESET",
+    "    Reset the slowlog.",
+    "HELP",
+    "    Print this help.",
+};
 
 constexpr LocalFamily kSlowLog{"server", "@admin @slow @dangerous",
                                command::kFlagAdmin | kLoadingStale};
@@ -139,7 +132,7 @@ constexpr CommandSpec kSlowLogRows[] = {
               "O(N) where N is the number of entries in the slow log",
               "Forget all entries of the slow log", "", slowlog_reset,
               "request_policy:all_nodes response_policy:all_succeeded"),
-    help_row({"server", "@slow", kLoadingStale}, "slowlog|help", "6.2.0", slowlog_help),
+    help_row({"server", "@slow", kLoadingStale}, "slowlog|help", "6.2.0", show_help<kSlowLogHelp>),
 };
 
 constexpr CommandSpec kCommandLogRows[] = {

@@ -17,7 +17,6 @@
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
-#include "server/node_services.h"
 
 namespace kvorum::server {
 
@@ -239,13 +238,8 @@ void caching(ClientContext& client, Args args) {
   client.reply().ok();
 }
 
-int64_t redirect_of(const Session& session) {
-  if (session.tracking == nullptr) return -1;
-  return static_cast<int64_t>(session.tracking->options.redirect);
-}
-
 void getredir(ClientContext& client, Args) {
-  client.reply().integer(redirect_of(client.session()));
+  client.reply().integer(client.session().redirect());
 }
 
 std::vector<std::string_view> flags_of(const TrackingState* state) {
@@ -271,7 +265,7 @@ void trackinginfo(ClientContext& client, Args) {
   reply.set(flags.size());
   for (std::string_view flag : flags) reply.bulk(flag);
   reply.bulk("redirect");
-  reply.integer(redirect_of(client.session()));
+  reply.integer(client.session().redirect());
   reply.bulk("prefixes");
   reply.array(state != nullptr ? state->prefixes.size() : 0);
   if (state == nullptr) return;

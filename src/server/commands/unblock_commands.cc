@@ -8,7 +8,7 @@
 #include "server/client/cluster/scatter_gather.h"
 #include "server/client/text.h"
 #include "server/commands/command_rows.h"
-#include "server/node_services.h"
+#include "server/commands/shared_steps.h"
 
 namespace kvorum::server {
 
@@ -19,10 +19,7 @@ using command::CommandSpec;
 
 void client_unblock(ClientContext& client, Args args) {
   Cancel how = Cancel::kTimeout;
-  if (args.size() > 4) {
-    return client.reply().error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.", args[1]));
-  }
+  if (args.size() > 4) return refuse_subcommand(client, "CLIENT", args);
   if (args.size() == 4 && same_word(args[3], "error")) {
     how = Cancel::kError;
   } else if (args.size() == 4 && !same_word(args[3], "timeout")) {
@@ -36,8 +33,7 @@ void client_unblock(ClientContext& client, Args args) {
                             how == Cancel::kError ? "1" : "0"};
   client.loop().part<ClusterShare>().scatter_gather().ask_all(
       client.session(), question, [responder = client.reply_later()](const QueryWords& unblocked) {
-        responder.reply(
-            [&](resp::ReplyWriter& reply) { reply.integer(unblocked.empty() ? 0 : 1); });
+        responder.integer(unblocked.empty() ? 0 : 1);
       });
 }
 

@@ -43,7 +43,7 @@ void DumpSaver::start() {
 }
 
 void DumpSaver::look() {
-  if (is_started() && !looks_.exchange(true)) mailbox_.post(Look{});
+  if (is_started() && !looks_.exchange(true)) mailbox_.post([this] { follow_schedule(); });
 }
 
 void DumpSaver::stop() {
@@ -74,12 +74,22 @@ Status DumpSaver::write_last_files(std::optional<bool> saves, const IsWanted& is
 
 void DumpSaver::prepare_finish(std::optional<bool> saves, Done done) {
   requests_.fetch_add(1);
-  mailbox_.post(Finish{saves, std::move(done)});
+  mailbox_.post([this, saves, done = std::move(done)] {
+    const Status written = write_last_files(saves, [this] { return !stopping_.load(); });
+    requests_.fetch_sub(1);
+    done(written);
+  });
 }
 
+// `done` is empty for a save in the background.
 void DumpSaver::save(Done done) {
   requests_.fetch_add(1);
-  mailbox_.post(Save{std::move(done)});
+  mailbox_.post([this, done = std::move(done)] {
+    const auto is_wanted = [&] { return !stopping_.load() && (done || !cancelled_.load()); };
+    const Status saved = write_dump(is_wanted, !done);
+    requests_.fetch_sub(1);
+    done ? done(saved) : in_background_.store(false);
+  });
 }
 
 bool DumpSaver::save_in_background() {
@@ -91,7 +101,10 @@ bool DumpSaver::save_in_background() {
 
 bool DumpSaver::rewrite_aof() {
   if (rewrites_.exchange(true)) return false;
-  mailbox_.post(Rewrite{});
+  mailbox_.post([this] {
+    static_cast<void>(write_aof([this] { return !stopping_.load(); }));
+    rewrites_.store(false);
+  });
   return true;
 }
 
@@ -115,33 +128,13 @@ uint64_t DumpSaver::changes_since(const Mark& mark) const {
 }
 
 bool DumpSaver::drain() {
-  std::vector<Message> inbox;
+  std::vector<std::function<void()>> inbox;
   if (!mailbox_.drain(inbox)) return false;
-  for (const Message& message : inbox) {
-    std::visit([this](const auto& content) { this->handle(content); }, message);
-  }
+  for (const auto& task : inbox) task();
   return true;
 }
 
-void DumpSaver::handle(const Save& request) {
-  const Status saved = write_dump(
-      [&] { return !stopping_.load() && (request.done || !cancelled_.load()); }, !request.done);
-  requests_.fetch_sub(1);
-  request.done ? request.done(saved) : in_background_.store(false);
-}
-
-void DumpSaver::handle(const Finish& request) {
-  const Status written = write_last_files(request.saves, [this] { return !stopping_.load(); });
-  requests_.fetch_sub(1);
-  request.done(written);
-}
-
-void DumpSaver::handle(Rewrite) {
-  static_cast<void>(write_aof([this] { return !stopping_.load(); }));
-  rewrites_.store(false);
-}
-
-void DumpSaver::handle(Look) {
+void DumpSaver::follow_schedule() {
   const std::shared_ptr<const Config> config = settings_.snapshot();
   const Monotonic now = clock_.monotonic();
   if (schedule_.is_aof_removal_due(changes_since(rewritten_), now)) {

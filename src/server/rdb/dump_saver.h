@@ -8,7 +8,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <variant>
 
 #include "base/clock.h"
 #include "base/mailbox.h"
@@ -71,17 +70,6 @@ class DumpSaver final : public Stage {
   bool drain() override;
 
  private:
-  struct Save {
-    Done done;  // empty in the background
-  };
-  struct Finish {
-    std::optional<bool> saves;
-    Done done;
-  };
-  struct Rewrite {};
-  struct Look {};
-  using Message = std::variant<Save, Finish, Rewrite, Look>;
-
   // How far the data had come. Revisions outlast a restart, but count several changes as one.
   struct Mark {
     std::atomic<uint64_t> changes{0};
@@ -90,10 +78,7 @@ class DumpSaver final : public Stage {
   using IsWanted = std::function<bool()>;
 
   uint64_t changes_since(const Mark& mark) const;
-  void handle(const Save& request);
-  void handle(const Finish& request);
-  void handle(Rewrite);
-  void handle(Look);
+  void follow_schedule();
   Status write_last_files(std::optional<bool> saves, const IsWanted& is_wanted);
   Status write_dump(const IsWanted& is_wanted, bool is_background_save = false);
   Status write_aof(const IsWanted& is_wanted);
@@ -126,7 +111,7 @@ class DumpSaver final : public Stage {
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> rewrites_{false};
   StageThread thread_{"dump-saver"};
-  Mailbox<Message> mailbox_{kUnboundedMailbox, thread_.waker()};
+  Mailbox<std::function<void()>> mailbox_{kUnboundedMailbox, thread_.waker()};
 };
 
 }  // namespace kvorum::server

@@ -7,7 +7,6 @@
 
 #include "command/acl/permissions.h"
 #include "net/connection.h"
-#include "server/client/client_context.h"
 #include "server/node_services.h"
 #include "server/rdb/rdb_exporter.h"
 #include "server/reads/local_reader.h"

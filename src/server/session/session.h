@@ -222,6 +222,10 @@ struct Session {
     deadlines.stall(input.received);
     deadlines.expire_to(waited_to);
   }
+  // As CLIENT GETREDIR shows it.
+  int64_t redirect() const {
+    return tracking ? static_cast<int64_t>(tracking->options.redirect) : -1;
+  }
   // Whether replies are dropped.
   bool silent() const { return is_silent(reply_mode); }
   bool subscribed() const {

@@ -19,10 +19,8 @@ struct Session;
 class StateTransfer;
 
 // The prefixes of the channels for keyspace notifications.
-inline constexpr std::string_view kKeyspacePrefix = "__keyspace@";
-inline constexpr std::string_view kKeyeventPrefix = "__keyevent@";
 inline constexpr std::string_view kNotificationPrefixes[] = {
-    kKeyspacePrefix,  kKeyeventPrefix,      "__subkeyspace@",
+    "__keyspace@",    "__keyevent@",        "__subkeyspace@",
     "__subkeyevent@", "__subkeyspaceitem@", "__subkeyspaceevent@"};
 
 enum class SubscriptionKind : uint8_t { kChannel, kPattern, kShardChannel };

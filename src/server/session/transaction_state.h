@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "command/executor.h"
@@ -15,6 +16,8 @@ namespace kvorum::server {
 struct QueuedCommand {
   const command::CommandSpec* spec = nullptr;
   std::vector<std::string> args;
+
+  std::vector<std::string_view> views() const { return {args.begin(), args.end()}; }
 };
 
 // The values that a transaction handles besides those in its arguments. Only for transactions that

@@ -6,7 +6,6 @@
 #include "base/letter_case.h"
 #include "command/acl/user.h"
 #include "config/read_file.h"
-#include "config/text.h"
 #include "config/value.h"
 
 namespace kvorum::server {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <optional>
-#include <string>
 
 #include "command/settings/setting_table.h"
 #include "server/session/loop_context.h"

@@ -1,7 +1,5 @@
 #include "server/watch/key_building.h"
 
-#include <algorithm>
-
 #include "base/bytes.h"
 #include "base/parse_number.h"
 #include "base/split.h"

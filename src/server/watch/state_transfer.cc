@@ -8,6 +8,7 @@
 #include "server/session/session.h"
 #include "server/watch/shown_event.h"
 #include "state/database.h"
+#include "state/string_value.h"
 
 namespace kvorum::server {
 
@@ -179,8 +180,7 @@ bool StateTransfer::resend_key(Unread::iterator unread, BuildingSlice& slice) {
   const EventId newest = slice.keys.newest_change();
   std::optional<storage::Record> record = slice.keys.keys().stored(key);
   if (record && !may_read(key, *record)) record.reset();
-  const bool is_string = record && (record->header.type == storage::ValueType::kString ||
-                                    record->header.type == storage::kChunkedString);
+  const bool is_string = record && command::holds_string(*record);
   if (!slice.reader.consistent()) return false;
   if (!is_string) {
     slice.tell({.id = record ? record->header.modified : newest,

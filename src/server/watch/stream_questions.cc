@@ -1,7 +1,6 @@
 #include "server/watch/stream_questions.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "server/watch/shown_event.h"
 #include "state/database.h"

@@ -16,7 +16,6 @@
 #include "resp/reply_writer.h"
 #include "server/watch/history_scan.h"
 #include "server/watch/pubsub.h"
-#include "state/history.h"
 #include "state/versioned_keys.h"
 
 namespace kvorum::server {

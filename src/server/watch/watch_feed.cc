@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "server/watch/history_scan.h"
 #include "server/watch/shown_event.h"
 #include "server/watch/state_transfer.h"
 

@@ -9,15 +9,12 @@ namespace {
 // For text that a client chooses freely.
 constexpr size_t kAuditedTextBytesMax = 128;
 
-std::string encoded_author(const Session& session) {
-  const std::string_view name = std::string_view(session.info.name).substr(0, kAuditedTextBytesMax);
-  return command::Author{session.account->user.name, session.info.address, name}.encode();
-}
-
 }  // namespace
 
 std::string logged_author(const NodeServices& node, const Session& session) {
-  return node.audit ? encoded_author(session) : std::string();
+  if (!node.audit) return {};
+  const std::string_view name = std::string_view(session.info.name).substr(0, kAuditedTextBytesMax);
+  return command::Author{session.account->user.name, session.info.address, name}.encode();
 }
 
 AuditedCommand::AuditedCommand(const NodeServices& node, const Session& session,
@@ -26,7 +23,7 @@ AuditedCommand::AuditedCommand(const NodeServices& node, const Session& session,
     : node_(&node), type_(type) {
   if (!node.audit) return;
   cause_ = {.node = node.identity.node.value(),
-            .author = encoded_author(session),
+            .author = logged_author(node, session),
             .command = node.table.find(args)->name};
   target_ = target.substr(0, kAuditedTextBytesMax);
 }

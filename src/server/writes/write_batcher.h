@@ -64,7 +64,6 @@ class WriteBatcher {
     const uint64_t sum = handled_in_flight_ + handled_building_;
     return handled_bytes == 0 || sum == 0 || sum + handled_bytes <= kHandledBytesMax;
   }
-  bool idle() const { return sent_.empty() && building_.empty() && riders_ == nullptr; }
   // Whether a write that was answered with an error may still be executed.
   bool has_open_outcome() const { return last_failed_; }
 

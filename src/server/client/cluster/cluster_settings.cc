@@ -1,6 +1,5 @@
 #include "server/client/cluster/cluster_settings.h"
 
-#include <algorithm>
 #include <memory>
 
 #include "config/options.h"
@@ -284,11 +283,6 @@ Result<command::Settings> ClusterSettings::to_be_logged(const Session& session,
     return fail("{}", why_writes_are_refused(state));
   }
   return logged;
-}
-
-void ClusterSettings::change(const Session& session, const command::Settings& wanted,
-                             Done applied) {
-  send(wanted, &session, std::move(applied));
 }
 
 void ClusterSettings::spread(std::function<void()> done) {

@@ -54,8 +54,9 @@ class ClusterSettings {
 
   // The part of a CONFIG SET that has to be logged. The error is its reply.
   Result<command::Settings> to_be_logged(const Session& session, command::Settings wanted);
-  // Logs that part. `applied` runs in the loop's thread as soon as the outcome is known.
-  void change(const Session& session, const command::Settings& wanted, Done applied);
+  // Logs that part. `done` runs in the loop's thread as soon as the outcome is known. `session` is
+  // null for a report of the node's own.
+  void send(const command::Settings& wanted, const Session* session, Done done);
   // Behind a successful change. Calls `done` once all members and loops follow it.
   void spread(std::function<void()> done);
   // For loop 0. The same for this node alone.
@@ -72,7 +73,6 @@ class ClusterSettings {
   command::SettingsReport make_report(storage::View& view) const;
   void send_report();
   void renew_report();
-  void send(const command::Settings& wanted, const Session* session, Done done);
   void note_reported(const command::SettingsReport& report, FeatureLevel level);
   void pass_to_options();
   void update_loops(std::function<void()> done);

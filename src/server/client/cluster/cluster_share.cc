@@ -28,9 +28,7 @@ ClusterShare::ClusterShare(LoopContext& context, Scheduler& scheduler, LocalRead
       evictor_(context, reader, writes_),
       reports_(context, writes_, scatter_gather_),
       dead_reporters_(context, writes_, scatter_gather_),
-      publisher_(context) {
-  context.loops.enrol(loop_);
-}
+      publisher_(context) {}
 
 void ClusterShare::refresh() {
   settings_.refresh();
@@ -39,8 +37,7 @@ void ClusterShare::refresh() {
   loop_.reader.look_at_shared(
       [&](storage::View& view) { reporters_ = command::read_reporters(view); });
   version_ = version;
-  if (loop_.context.number != 0) return;
-  dead_reporters_.look(reporters_);
+  if (loop_.context.number == 0) dead_reporters_.look(reporters_);
 }
 
 uint64_t ClusterShare::receivers_elsewhere(std::string_view channel, bool shard) {

@@ -1,7 +1,6 @@
 #include "server/client/cluster/earlier_messages.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/delivery/message_exchange.h"

@@ -15,7 +15,6 @@
 #include "server/client/introspection/client_filter.h"
 #include "server/client/introspection/client_lines.h"
 #include "server/client/loops.h"
-#include "server/client/scheduler/scheduler.h"
 
 namespace kvorum::server {
 
@@ -66,14 +65,7 @@ QueryWords answer_clients_by_id(ClusterParts& loop, Asked asked) {
 
 QueryWords answer_kill(ClusterParts& loop, Asked asked) {
   const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
-  QueryWords killed;
-  loop.context.sessions.for_each([&](Session& session) {
-    if (!filter || session.connection->closed() || !filter->matches(session, loop.context.now()))
-      return;
-    loop.connection_drain.expel(session);
-    killed.push_back(std::to_string(session.id));
-  });
-  return killed;
+  return filter ? kill_clients(loop, *filter) : QueryWords();
 }
 
 QueryWords answer_unblock(ClusterParts& loop, Asked asked) {
@@ -133,6 +125,17 @@ void answer_query(ClusterParts& loop, const QueryWords& question, QueryDone done
         for (QueryWords& words : answers) std::ranges::move(words, std::back_inserter(all));
         done(std::move(all));
       });
+}
+
+QueryWords kill_clients(ClusterParts& loop, const ClientFilter& filter, uint64_t spared_id) {
+  QueryWords killed;
+  loop.context.sessions.for_each([&](Session& session) {
+    if (session.id == spared_id || session.connection->closed()) return;
+    if (!filter.matches(session, loop.context.now())) return;
+    loop.connection_drain.expel(session);
+    killed.push_back(std::to_string(session.id));
+  });
+  return killed;
 }
 
 bool unblock(ClusterParts& loop, uint64_t session_id, Cancel why) {

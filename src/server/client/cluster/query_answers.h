@@ -11,6 +11,7 @@
 
 namespace kvorum::server {
 
+class ClientFilter;
 struct Session;
 
 using QueryWords = std::vector<std::string>;
@@ -35,6 +36,8 @@ inline constexpr const char* kOptionSet = "option";
 // Calls `done` on this loop, perhaps before it returns. The last two questions are for loop 0.
 void answer_query(ClusterParts& loop, const QueryWords& question, QueryDone done);
 
+// CLIENT KILL for this loop. Returns the ids of the clients.
+QueryWords kill_clients(ClusterParts& loop, const ClientFilter& filter, uint64_t spared_id = 0);
 // CLIENT UNBLOCK for this loop. False if it has no such client in a blocked command.
 bool unblock(ClusterParts& loop, uint64_t session_id, Cancel why);
 

@@ -1,7 +1,6 @@
 #include "server/client/cluster/scatter_gather.h"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 #include <utility>
 

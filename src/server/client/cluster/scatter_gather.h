@@ -8,9 +8,6 @@
 #include <functional>
 #include <map>
 #include <set>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "base/clock.h"
 #include "raft/types.h"

@@ -10,7 +10,6 @@
 #include "server/client/loops.h"
 #include "server/client/scheduler/scheduler.h"
 #include "state/collection/packed.h"
-#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -179,11 +178,7 @@ void ChangeDelivery::mark(Subscription& subscription, WatchMark mark, EventId id
 void ChangeDelivery::passed(const command::HistoryEvent& event) {
   tracking_.passed(event);
   scheduler_.changed(event);
-  if (!loop_.node.state.loading.was_replayed(event.id.revision)) notify_keyspace(event);
-}
-
-void ChangeDelivery::notice(const command::HistoryEvent& notice) {
-  notify_keyspace(notice);
+  if (!loop_.node.state.loading.was_replayed(event.id.revision)) notice(event);
 }
 
 void ChangeDelivery::gap() {
@@ -197,7 +192,8 @@ void ChangeDelivery::gap() {
       "or for a cache watch.event_queue_size");
 }
 
-void ChangeDelivery::notify_keyspace(const command::HistoryEvent& event) {
+// Sends the keyspace notifications, also for a change.
+void ChangeDelivery::notice(const command::HistoryEvent& event) {
   NotifyFlags flags = loop_.config().watch.notify_keyspace_events;
   if (event.kind->notify == command::NotifyClass::kNone ||
       !flags.has(notify_bit(event.kind->notify)))
@@ -205,11 +201,9 @@ void ChangeDelivery::notify_keyspace(const command::HistoryEvent& event) {
   const command::QualifiedKey changed = command::split_key(event.key);
   auto publish = [&](std::string_view about, std::string_view name, std::string_view message) {
     const std::string channel = fmt::format("__{}@{}__:{}", about, changed.database, name);
-    subscribers_.pubsub().publish_change(event.id, event.key, channel,
-                                         [&](Subscription& subscription) {
-                                           ++loop_.stats.messages_sent;
-                                           subscribers_.send(subscription, channel, message);
-                                         });
+    subscribers_.pubsub().publish_change(
+        event.id, event.key, channel,
+        [&](Subscription& subscription) { subscribers_.send(subscription, channel, message); });
   };
   if (event.kind == &command::events::kHashFields) {
     return publish_fields(flags, changed.key, *event.value, publish);

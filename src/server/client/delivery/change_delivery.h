@@ -45,7 +45,7 @@ class ChangeDelivery final : public WatchSink {
   void event(Subscription& subscription, const command::HistoryEvent& event) override;
   void mark(Subscription& subscription, WatchMark mark, EventId id) override;
   void passed(const command::HistoryEvent& event) override;
-  void notice(const command::HistoryEvent& notice) override;
+  void notice(const command::HistoryEvent& event) override;
   void gap() override;
   size_t room_for_state(Session& session, size_t wanted) override;
   void state(Subscription& subscription, const command::HistoryEvent& part) override;
@@ -56,7 +56,6 @@ class ChangeDelivery final : public WatchSink {
   size_t unsent_bytes_max(bool stays_live) const;
   bool is_short_of_memory() const;
   void send_text(Subscription& subscription, const EventText& text);
-  void notify_keyspace(const command::HistoryEvent& event);
   bool up_to_date() const;
 
   LoopContext& loop_;

@@ -66,9 +66,7 @@ void Publisher::answer() {
     for (size_t i = 0; i < sent.waiting.size(); ++i) {
       const Waiting& each = sent.waiting[i];
       const uint64_t all = sent.publication->receivers[i].load() + each.elsewhere;
-      if (!each.responder) continue;
-      each.responder->reply(
-          [all](resp::ReplyWriter& reply) { reply.integer(static_cast<int64_t>(all)); });
+      if (each.responder) each.responder->integer(static_cast<int64_t>(all));
     }
   }
 }

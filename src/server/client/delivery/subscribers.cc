@@ -1,8 +1,6 @@
 #include "server/client/delivery/subscribers.h"
 
 #include <algorithm>
-#include <functional>
-#include <utility>
 
 #include "net/common_bytes.h"
 #include "resp/reply_writer.h"
@@ -148,7 +146,6 @@ size_t Subscribers::publish(std::string_view channel, std::string_view message, 
   // By reference, so that the std::function needs no allocation.
   const PubSub::Deliver visit = std::cref(deliver);
   shard ? pubsub().publish_shard(channel, visit) : pubsub().publish(channel, visit);
-  loop_.stats.messages_sent += receivers;
   return receivers;
 }
 

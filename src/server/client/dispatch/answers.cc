@@ -1,6 +1,5 @@
 #include "server/client/dispatch/answers.h"
 
-#include <utility>
 #include <vector>
 
 #include "base/logger.h"

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 
-#include "command/table.h"
 #include "server/command_limits.h"
 
 namespace kvorum::server {

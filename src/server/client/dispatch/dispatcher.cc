@@ -38,8 +38,7 @@ bool needs_all_writes(const Call& call) {
 const CommandSpec* copier_in(const QueuedTransaction& transaction) {
   for (const QueuedCommand& queued : transaction.commands) {
     if (queued.spec->rules.needs != command::Needs::kAllWrites) continue;
-    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-    if (needs_all_writes({queued.spec, args})) return queued.spec;
+    if (needs_all_writes({queued.spec, queued.views()})) return queued.spec;
   }
   return nullptr;
 }
@@ -230,8 +229,7 @@ bool Dispatcher::paused(const Session& session, const Call& call) const {
   if (pauses_as_write(call)) return true;
   return call.is(Role::kExec) &&
          std::ranges::any_of(session.transaction.commands, [this](const QueuedCommand& queued) {
-           const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-           return pauses_as_write({queued.spec, args});
+           return pauses_as_write({queued.spec, queued.views()});
          });
 }
 

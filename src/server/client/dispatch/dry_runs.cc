@@ -7,7 +7,6 @@
 #include "command/brief.h"
 #include "command/dry_run.h"
 #include "server/command_limits.h"
-#include "server/writes/write_load.h"
 
 namespace kvorum::server {
 

@@ -1,9 +1,7 @@
 #include "server/client/dispatch/long_reads.h"
 
-#include <algorithm>
 #include <chrono>
 #include <string>
-#include <utility>
 
 #include "base/overflow.h"
 #include "base/splitmix64.h"

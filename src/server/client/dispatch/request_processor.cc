@@ -4,9 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/feature_level.h"
 #include "command/lookahead.h"
-#include "command/qualified_command.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/connection_drain.h"
 #include "server/client/delivery/client_tracking.h"

@@ -16,8 +16,7 @@ class ScriptCommands {
   ScriptCommands(const LoopContext& context, Answers& answers, Admission& admission,
                  ShortReads& short_reads, WriteBatcher& batcher, Pipelining& pipelining,
                  ReadCommands& reads, WriteCommands& writes, const WritingScripts& recent)
-      : context_(context),
-        node_(context.node),
+      : node_(context.node),
         answers_(answers),
         admission_(admission),
         short_reads_(short_reads),
@@ -48,7 +47,6 @@ class ScriptCommands {
   Verdict store(Session& session, const Call& call);
   void account_trace(Session& session);
 
-  const LoopContext& context_;
   const NodeServices& node_;
   Answers& answers_;
   Admission& admission_;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/splitmix64.h"
 #include "server/client/loops.h"
 #include "server/client_memory.h"
 
@@ -35,10 +34,6 @@ void ShortReads::set_limits(command::Keyspace& keys, const Session& session) {
   keys.script().user = session.account->in_scripts();
   keys.set_uses(&context_.node.state.key_uses, !session.info.no_touch);
   budget_.limit(keys);
-}
-
-uint64_t ShortReads::next_random() {
-  return splitmix64(random_);
 }
 
 size_t ShortReads::reply_bytes_here() const {

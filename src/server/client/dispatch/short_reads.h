@@ -6,6 +6,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/splitmix64.h"
 #include "server/client/dispatch/answers.h"
 #include "server/client/dispatch/long_reads.h"
 #include "server/reads/local_reader.h"
@@ -33,7 +34,8 @@ class ShortReads {
   Looked read(const Session& session, const Read& read) {
     bool too_long = false;
     const bool whole = reader_.look([&](const command::DataView& view) {
-      command::Keyspace keys(view, reader_.now(answers_.lap()), next_random(), misses_.begin());
+      command::Keyspace keys(view, reader_.now(answers_.lap()), splitmix64(random_),
+                             misses_.begin());
       set_limits(keys, session);
       read(keys);
       budget_.count(keys);
@@ -49,7 +51,7 @@ class ShortReads {
   template <class Read>
   [[nodiscard]] bool inspect(const Read& read) {
     return reader_.look([&](const command::DataView& view) {
-      command::Keyspace keys(view, reader_.now(answers_.lap()), next_random());
+      command::Keyspace keys(view, reader_.now(answers_.lap()), splitmix64(random_));
       read(keys);
     });
   }
@@ -65,7 +67,6 @@ class ShortReads {
 
  private:
   void set_limits(command::Keyspace& keys, const Session& session);
-  uint64_t next_random();
 
   const LoopContext& context_;
   LocalReader& reader_;

@@ -2,18 +2,14 @@
 
 #include <algorithm>
 #include <limits>
-#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include "command/executable.h"
 #include "command/executor.h"
 #include "server/client/users/hello.h"
-#include "server/client_memory.h"
 #include "server/writes/write_load.h"
-#include "state/database.h"
 
 namespace kvorum::server {
 
@@ -81,8 +77,7 @@ std::vector<resp::Protocol> data_protocols(const Session& session, const Users& 
     if (on_data(queued)) {
       protocols.push_back(protocol);
     } else if (is_hello(queued)) {
-      const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-      protocol = protocol_after_hello(session, protocol, users, args);
+      protocol = protocol_after_hello(session, protocol, users, queued.views());
     }
   }
   return protocols;

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "command/batch.h"
 #include "command/table.h"
 #include "server/client_memory.h"
 #include "server/session/session.h"

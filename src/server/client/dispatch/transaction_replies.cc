@@ -1,7 +1,6 @@
 #include "server/client/dispatch/transaction_replies.h"
 
 #include <utility>
-#include <vector>
 
 #include "server/client/delivery/client_tracking.h"
 #include "server/client/dispatch/short_reads.h"
@@ -76,7 +75,8 @@ bool TransactionReplies::assemble(Session& session) {
       // Free it immediately, because it may be large and is copied into the reply.
       const std::string text = std::move(running.data_replies[number]);
       if (!session.silent()) running.reply.append(text);
-      if (session.tracking != nullptr) note_read(session, queued, running.data_seen[number]);
+      if (session.tracking != nullptr)
+        tracking_.note_read(session, *queued.spec, queued.views(), running.data_seen[number]);
       continue;
     }
     std::string dropped;
@@ -97,11 +97,6 @@ bool TransactionReplies::assemble(Session& session) {
   tracking_.note_answered(session, write);
   end_caching(session, exec_);
   return true;
-}
-
-void TransactionReplies::note_read(Session& session, const QueuedCommand& queued, EventId seen) {
-  std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-  tracking_.note_read(session, *queued.spec, args, seen);
 }
 
 }  // namespace kvorum::server

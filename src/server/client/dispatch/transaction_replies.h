@@ -32,7 +32,6 @@ class TransactionReplies {
 
  private:
   bool assemble(Session& session);
-  void note_read(Session& session, const QueuedCommand& queued, EventId seen);
 
   const replica::NodeState& state_;
   Answers& answers_;

@@ -218,8 +218,7 @@ void Transactions::log_preceding_messages(std::vector<QueuedCommand>& commands) 
       queued.args[0] = fmt::format("{}{}", command::kLoggedPrefix, queued.spec->name);
       queued.spec = context_.node.table.find_name(queued.args[0]);
     } else if (!script_follows && runs_script(*queued.spec) && changes_data(queued)) {
-      const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-      script_follows = pipelining_.may_publish({queued.spec, args});
+      script_follows = pipelining_.may_publish({queued.spec, queued.views()});
     }
   }
 }
@@ -253,8 +252,7 @@ bool Transactions::is_sent_at_once(const Session& session) {
   const std::vector<QueuedCommand>& commands = session.transaction.commands;
   const auto overtakes = [&](const QueuedCommand& queued) {
     if (!runs_script(*queued.spec)) return false;
-    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-    return pipelining_.overtakes_message(session, {queued.spec, args});
+    return pipelining_.overtakes_message(session, {queued.spec, queued.views()});
   };
   return std::ranges::any_of(commands, changes_data) && !is_barrier(commands) &&
          std::ranges::none_of(commands, overtakes);

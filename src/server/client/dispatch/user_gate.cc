@@ -203,7 +203,7 @@ std::optional<Verdict> UserGate::identify(Session& session, const Call& call) {
   if (can_learn_of_users(session)) {
     return session.requests.empty() ? admission_.until_read_point(session, call) : Verdict::kWait;
   }
-  if (users_.knows_the_cluster() && !users_.are_preliminary()) {
+  if (knows_the_cluster(node_.state) && !users_.are_preliminary()) {
     users_.give_up_certificate(session);
   } else if (must_authenticate(session) && !logs_in(call)) {
     return answers_.refuse(session, call,

@@ -1,7 +1,5 @@
 #include "server/client/dispatch/write_commands.h"
 
-#include <algorithm>
-
 #include "command/brief.h"
 #include "command/executable.h"
 #include "server/client/waiting/blocked_writes.h"

@@ -1,7 +1,6 @@
 #include "server/client/introspection/client_filter.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/bytes.h"
 #include "base/letter_case.h"

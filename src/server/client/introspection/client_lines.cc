@@ -26,11 +26,6 @@ int64_t queued_commands(const Session& session) {
   return session.transaction.open ? static_cast<int64_t>(session.transaction.commands.size()) : -1;
 }
 
-int64_t redirect(const Session& session) {
-  if (session.tracking == nullptr) return -1;
-  return static_cast<int64_t>(session.tracking->options.redirect);
-}
-
 std::string_view last_command(const Session& session, const AskingClient& asker) {
   if (session.id != asker.id) return session.info.last_command;
   return session.running ? "exec" : asker.command;
@@ -82,7 +77,7 @@ std::string client_line(const Session& session, Monotonic now, const AskingClien
       session.subscriptions.patterns.size(), session.subscriptions.shard_channels.size(),
       queued_commands(session), session.watched.size(), input, asks ? asker.argument_bytes : 0,
       queued, output, output, memory, events(connection), last_command(session, asker),
-      session.account->user.name, redirect(session), static_cast<int>(session.protocol),
+      session.account->user.name, session.redirect(), static_cast<int>(session.protocol),
       session.info.library_name, session.info.library_version);
 }
 

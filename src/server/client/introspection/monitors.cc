@@ -1,7 +1,6 @@
 #include "server/client/introspection/monitors.h"
 
 #include <algorithm>
-#include <memory>
 
 #include "command/parse.h"
 #include "command/qualified_command.h"

@@ -10,11 +10,9 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "command/batch.h"
 #include "net/address.h"
 #include "server/client/client_context.h"
 #include "server/client/migration/migration_target.h"

@@ -1,9 +1,6 @@
 #include "server/client/users/affected_requests.h"
 
 #include <algorithm>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/key_selection.h"
 #include "command/parse.h"
@@ -14,8 +11,7 @@ namespace kvorum::server {
 namespace {
 
 bool is_still_allowed(const MayRun& may_run, const QueuedCommand& queued, uint32_t database) {
-  const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-  return may_run(*queued.spec, command::shown_command(*queued.spec, args), database);
+  return may_run(*queued.spec, command::shown_command(*queued.spec, queued.views()), database);
 }
 
 // The same access within `bounds`, with only the patterns that matter there.

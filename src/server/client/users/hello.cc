@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <optional>
 #include <string>
 
 #include "resp/decimal.h"
@@ -24,8 +23,7 @@ constexpr std::string_view kNotAuthenticated =
 
 struct Hello {
   resp::Protocol protocol = resp::Protocol::kResp2;
-  std::optional<std::string_view> user;
-  std::string_view password;
+  std::optional<Credentials> login;
   std::optional<std::string_view> name;
   std::string error;  // empty if the arguments are valid
 };
@@ -45,8 +43,7 @@ Hello parse_hello(resp::Protocol current, Args args) {
   }
   for (size_t i = 2; i < args.size();) {
     if (same_word(args[i], "auth") && i + 2 < args.size()) {
-      request.user = args[i + 1];
-      request.password = args[i + 2];
+      request.login = Credentials{args[i + 1], args[i + 2]};
       i += 3;
     } else if (same_word(args[i], "setname") && i + 1 < args.size()) {
       request.name = args[i + 1];
@@ -62,11 +59,9 @@ Hello parse_hello(resp::Protocol current, Args args) {
 // Why this HELLO is refused; empty if it is accepted.
 std::string_view refusal(const Session& session, const Users& users, const Hello& request) {
   if (!request.error.empty()) return request.error;
-  if (request.user) {
-    return users.is_right(session, *request.user, request.password) ? std::string_view()
-                                                                    : users.login_refusal(session);
-  }
-  return must_authenticate(session) ? kNotAuthenticated : std::string_view();
+  if (!request.login) return must_authenticate(session) ? kNotAuthenticated : std::string_view();
+  const bool is_right = users.is_right(session, request.login->user, request.login->password);
+  return is_right ? std::string_view() : users.login_refusal(session);
 }
 
 void describe_server(ClientContext& client,
@@ -106,7 +101,8 @@ void hello(ClientContext& client, Args args, Users& users,
   Session& session = client.session();
   const Hello request = parse_hello(session.protocol, args);
   const std::string_view error = refusal(session, users, request);
-  if (request.error.empty() && request.user) users.log_in(session, *request.user, request.password);
+  if (request.error.empty() && request.login)
+    users.log_in(session, request.login->user, request.login->password);
   if (!error.empty()) return client.reply().error(error);
   if (request.name) session.info.name = *request.name;
   session.protocol = request.protocol;
@@ -115,8 +111,7 @@ void hello(ClientContext& client, Args args, Users& users,
 
 std::optional<Credentials> hello_credentials(Args args) {
   const Hello request = parse_hello(resp::Protocol::kResp2, args);
-  if (!request.error.empty() || !request.user) return std::nullopt;
-  return Credentials{*request.user, request.password};
+  return request.error.empty() ? request.login : std::nullopt;
 }
 
 resp::Protocol protocol_after_hello(const Session& session, resp::Protocol current,

@@ -282,10 +282,6 @@ bool Users::are_protected(const Session& session) const {
   return accounts_.size() > 1 || !find(acl::kDefaultUser)->is_open();
 }
 
-bool Users::knows_the_cluster() const {
-  return server::knows_the_cluster(loop_.node.state);
-}
-
 bool Users::are_outdated() const {
   return loop_.node.state.users.leaders_version.load(std::memory_order_relaxed) > users_version_;
 }
@@ -313,7 +309,7 @@ void Users::admit(Session& session) {
 }
 
 void Users::confirm(Session& session) {
-  const bool settles = session.login.provisional && knows_the_cluster();
+  const bool settles = session.login.provisional && knows_the_cluster(loop_.node.state);
   refresh();
   logins_.confirm(session);
   if (session.login.certificate_pending) try_certificate(session);

@@ -33,8 +33,6 @@ class Users {
   void finish_turn() { logins_.finish_turn(); }
   // Call this regularly.
   void tick();
-  // Whether this node has caught up with a leader since it was started.
-  bool knows_the_cluster() const;
   // Whether the accounts were made while the node was joining, and so are not the cluster's.
   bool are_preliminary() const { return preliminary_; }
   // Whether the leader has told this node of newer users.

@@ -1,7 +1,6 @@
 #include "server/client/waiting/blocked_writes.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/check.h"
 #include "base/feature_level.h"

@@ -15,10 +15,8 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "command/spec.h"
 #include "server/client/client_context.h"
 #include "server/client/waiting/move_chains.h"

@@ -1,6 +1,5 @@
 #include "server/client/waiting/stream_reads.h"
 
-#include <algorithm>
 #include <string>
 
 namespace kvorum::server {
