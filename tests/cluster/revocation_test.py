@@ -197,6 +197,17 @@ class Revocation(unittest.TestCase):
                 self.assertRaisesRegex(harness.ReplyError, "NOAUTH", client.call, "GET", new)
             self.assertIsNone(program.call("GET", "forbidden"))
 
+    def test_the_reads_in_flight_of_a_deleted_user_ask_for_a_login(self):
+        self.start(OPTIONS, [])
+        pair = harness.encode("SET", "key", 1) + harness.encode("GET", "key")
+        for _ in range(20):
+            self.admin.call("ACL", "SETUSER", "app", *EVERYTHING)
+            client = self.connect(self.leader, "app")
+            client.send_raw(pair * 500)
+            self.admin.call("ACL", "DELUSER", "app")
+            for reply in iter(lambda client=client: outcome(client), "closed"):
+                self.assertRegex(reply, "^(OK|b'1'|NOAUTH .*)$")
+
     def test_a_login_just_before_a_change_of_its_password_stays(self):
         self.start(OPTIONS, ["app"])
         for _ in range(20):

@@ -87,10 +87,11 @@ bool UserGate::may_still_write(const Session& session, const Call& call) const {
 
 // The read was checked against users that may have been older than the state that it saw.
 std::string UserGate::rider_refusal(Session& session, const WriteReply& reply) {
-  if (!is_admitted(session)) return std::string(kLoginRequired);
+  const command::acl::User& user = session.account->user;
+  const bool is_deleted = !user.enabled && user.name.empty();
+  if (is_deleted || !is_admitted(session)) return std::string(kLoginRequired);
   if (session.account->restricted() == nullptr) return {};
   const command::Rider& rider = (*reply.riders)[reply.rider];
-  const command::acl::User& user = session.account->user;
   if (rider.user && rider.user.get() == session.account->in_scripts()) return {};
   for (size_t number = rider.first; number < rider.end; ++number) {
     const CommandSpec& spec = reply.riders->command(number, args_);
