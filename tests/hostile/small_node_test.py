@@ -83,8 +83,10 @@ class Events(SmallNodeTest):
         self.client.pipeline([("MULTI",), *writes, ("EXEC",)])
         self.assertEqual(taker.reply(), [b"list", b"a"])
         self.assertEqual([tracker.message()[1] for _ in range(2)], [[b"set"], [b"late"]])
-        heard = [notified.message()[2].partition(b":")[2] for _ in range(6)]
-        self.assertEqual(heard, [b"spop", b"new", b"set", b"new", b"rpush", b"lpop"])
+        self.client.call("PUBLISH", "__keyevent@0__:end", "")
+        heard = list(iter(lambda: notified.message()[2].partition(b":")[2], b"end"))
+        expected = [b"spop", b"new", b"set", b"new", b"rpush", b"lpop", b"del"]
+        self.assertEqual(heard, expected, self.server.log())
         return watcher.message()[-1].split(), reader.reply()
 
     def test_watches_read_a_large_write_from_the_history(self):
