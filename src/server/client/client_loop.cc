@@ -160,8 +160,11 @@ void ClientLoop::post_executed(uint64_t batch,
 void ClientLoop::post_events(Events events) {
   if (!subscribers_.listens()) return;
   const size_t count = events->events.size();
+  // One round may exceed the limit by half, which must leave room for small ones behind it.
+  const size_t bytes = queued_event_bytes_.load();
   if (queued_events_.load() > queued_events_max_.load(std::memory_order_relaxed) ||
-      queued_event_bytes_.load() > queued_event_bytes_max_) {
+      (bytes > queued_event_bytes_max_ &&
+       bytes + events->events.bytes() > 2 * queued_event_bytes_max_)) {
     if (!events_dropped_.exchange(true)) post(EventsSkipped{});
     return;
   }
