@@ -1,7 +1,6 @@
 #include <string>
 
 #include "command/families.h"
-#include "command/types/arguments.h"
 #include "state/collection/copy.h"
 #include "state/database.h"
 

@@ -4,7 +4,6 @@
 
 #include "command/families.h"
 #include "command/keys/encoding.h"
-#include "command/types/arguments.h"
 #include "state/cache/cache_rules.h"
 #include "state/cache/key_uses.h"
 #include "state/collection/size.h"

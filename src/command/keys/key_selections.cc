@@ -9,7 +9,6 @@
 #include "command/acl/permissions.h"
 #include "command/families.h"
 #include "command/keys/selected_keys.h"
-#include "command/types/arguments.h"
 #include "state/collection/bulk_change.h"
 #include "state/database.h"
 #include "state/memory/portions.h"

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "command/types/arguments.h"
+#include "command/parse.h"
 
 namespace kvorum::command {
 

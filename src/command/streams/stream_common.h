@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "command/families.h"
-#include "command/types/arguments.h"
 #include "resp/growing_array.h"
 #include "state/collection/stream.h"
 #include "state/collection/stream_group.h"

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "command/streams/stream_common.h"
+#include "command/types/arguments.h"
 
 namespace kvorum::command {
 

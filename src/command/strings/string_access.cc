@@ -5,7 +5,6 @@
 
 #include "command/families.h"
 #include "command/strings/digest.h"
-#include "command/types/arguments.h"
 
 namespace kvorum::command {
 namespace {

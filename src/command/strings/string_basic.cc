@@ -3,7 +3,6 @@
 #include "command/handled_value.h"
 #include "command/strings/set_options.h"
 #include "command/strings/string_access.h"
-#include "command/types/arguments.h"
 
 namespace kvorum::command {
 

@@ -5,7 +5,6 @@
 #include "command/strings/digest.h"
 #include "command/strings/set_options.h"
 #include "command/strings/string_access.h"
-#include "command/types/arguments.h"
 
 namespace kvorum::command {
 

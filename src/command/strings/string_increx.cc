@@ -8,7 +8,6 @@
 #include "command/real.h"
 #include "command/strings/set_options.h"
 #include "command/strings/string_access.h"
-#include "command/types/arguments.h"
 
 namespace kvorum::command {
 

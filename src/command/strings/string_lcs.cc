@@ -8,7 +8,6 @@
 #include "command/executable.h"
 #include "command/families.h"
 #include "command/strings/string_access.h"
-#include "command/types/arguments.h"
 
 namespace kvorum::command {
 

@@ -5,7 +5,6 @@
 
 #include "command/families.h"
 #include "command/strings/string_access.h"
-#include "command/types/arguments.h"
 #include "command/types/hyperloglog_value.h"
 
 namespace kvorum::command {

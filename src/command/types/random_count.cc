@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "command/types/arguments.h"
+#include "command/parse.h"
 
 namespace kvorum::command {
 namespace {

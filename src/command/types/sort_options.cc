@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "command/parse.h"
 #include "command/strings/string_access.h"
-#include "command/types/arguments.h"
 #include "state/collection/hash.h"
 #include "state/database.h"
 #include "state/memory/unpaid_reads.h"

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "command/types/arguments.h"
+#include "command/parse.h"
 #include "state/collection/sort_key.h"
 
 namespace kvorum::command {
