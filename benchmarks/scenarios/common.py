@@ -46,13 +46,13 @@ def use_binary(path):
         os.environ["KVORUM_BINARY"] = str(pathlib.Path(path).resolve())
 
 
-def generator(path, target, who="this benchmark", missing=()):
+def generator(path, target, needed_by="this benchmark", missing=()):
     """The load generator. Ends with what to install if it or something else is `missing`."""
     program = pathlib.Path(path or ROOT / "build/release/benchmarks" / target)
     if not program.exists():
         missing = [*missing, str(program)]
     if missing:
-        sys.exit(f"{who} needs {', '.join(missing)}.\n{INSTALL} {target}")
+        sys.exit(f"{needed_by} needs {', '.join(missing)}.\n{INSTALL} {target}")
     return program
 
 
