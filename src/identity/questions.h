@@ -20,8 +20,8 @@ namespace kvorum::identity {
 //   "instance"                 node id, and a random word for this process
 //   "kind"                     "replica" or "learner": how the node wants to join
 //   "site"                     its site
-//   "meet" cluster id address  a line as for "identify", then one for each of the node's links:
-//                              node id, peer address. Tells who is asking
+//   "meet" cluster id address  a line as for "identify", then the node id and peer address of each
+//                              link. The arguments name the node that asks
 //   "add" ...                  replica/members/admin_request.h
 //   "standing", "promise" ..., "take-over" ...      promises.h
 //   "lineage" ..., "given-up" ...                   other_clusters.h
