@@ -3,6 +3,7 @@
 set(optimized_modules state command server storage resp replica raft peer net client http dns consul)
 
 add_subdirectory(net)
+add_subdirectory(grpc)
 add_subdirectory(rdb)
 add_subdirectory(state)
 add_subdirectory(command)

@@ -36,6 +36,7 @@ MODULES = {
     "storage/store": ["src/base", "raft/types.h", "storage/files", "storage/working_set"],
     "storage/salvage": ["src/base", "storage/store", "storage/working_set"],
     "src/net": ["src/base"],
+    "src/grpc": ["src/base", "src/net"],
     "src/rdb": ["src/base", "resp"],
     "src/state": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb"],
     "src/command": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb", "src/state"],
