@@ -7,7 +7,7 @@ target_link_libraries(kvorum_test_options INTERFACE GTest::gmock)
 set(modules base resp config raft storage net command state rdb script peer replica identity client
   server node fuzz tidy sim clients programs cluster
   topology hostile costs http dns cli import maintenance embedded docs benchmarks packaging kubernetes
-  checks consul process)
+  checks consul etcd process)
 if(KVORUM_SANITIZE MATCHES thread)
   list(REMOVE_ITEM modules resp config state rdb script identity fuzz sim)  # no thread there, nothing to find
 endif()
