@@ -1,3 +1,21 @@
 if(NOT TARGET kvorum)
   return()
 endif()
+kvorum_process_test(etcd.comparison SCRIPT comparison_test.py
+  ARGUMENTS OneNode ThroughAFollower.test_random_requests SECONDS 30 LABELS etcd long)
+kvorum_process_test(etcd.comparison_on_follower SCRIPT comparison_test.py
+  ARGUMENTS ThroughAFollower SECONDS 30 LABELS etcd release)
+kvorum_process_test(etcd.faults SCRIPT faults_test.py
+  ARGUMENTS Faults AbandonedLease.test_it_expires_while_leadership_is_passed_on
+  SECONDS 30 LOAD 2 LABELS etcd long)
+kvorum_process_test(etcd.more_faults SCRIPT faults_test.py
+  ARGUMENTS BesideRedis AbandonedLease.test_it_expires_while_leaders_are_killed
+  SECONDS 30 LOAD 2 LABELS etcd release)
+if(KVORUM_SANITIZE)
+  return()
+endif()
+kvorum_process_test(etcd.model SCRIPT model_test.py SECONDS 1 LABELS etcd)
+kvorum_process_test(etcd.comparison_control SCRIPT comparison_test.py
+  ARGUMENTS --server etcd OneNode SECONDS 25 LABELS etcd release)
+kvorum_process_test(etcd.faults_control SCRIPT faults_test.py ARGUMENTS --server etcd Faults
+  SECONDS 20 LOAD 2 LABELS etcd release)
