@@ -122,6 +122,8 @@ class FeatureLevel {
   constexpr bool has_one_meter() const { return number_ >= 12; }
   // A batch says how much its node can hold of what a command pops.
   constexpr bool has_bounded_pops() const { return number_ >= 12; }
+  // The MVCC database of etcd's API.
+  constexpr bool has_etcd() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;
@@ -162,6 +164,7 @@ inline constexpr FeatureLevel kLoggedMessages =
 inline constexpr FeatureLevel kSecretPrefixes =
     first_level_with(&FeatureLevel::has_secret_prefixes);
 inline constexpr FeatureLevel kCaches = first_level_with(&FeatureLevel::has_caches);
+inline constexpr FeatureLevel kEtcd = first_level_with(&FeatureLevel::has_etcd);
 
 }  // namespace kvorum
 

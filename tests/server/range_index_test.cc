@@ -1,4 +1,4 @@
-#include "server/session/range_index.h"
+#include "base/range_index.h"
 
 #include <gtest/gtest.h>
 
@@ -33,7 +33,7 @@ std::string short_binary_key(std::mt19937& chance) {
 TEST(RangeIndex, FindsWhatAComparisonWithEachRangeFinds) {
   std::mt19937 chance(1);
   std::vector<WatchedRange> ranges(200);
-  RangeIndex index;
+  RangeIndex<Subscription> index;
   for (int step = 0; step < 5000; ++step) {
     WatchedRange& range = ranges[chance() % ranges.size()];
     if (range.added) {
@@ -65,7 +65,7 @@ TEST(RangeIndex, FindsWhatAComparisonWithEachRangeFinds) {
 TEST(RangeIndex, LooksAtFewOfManyRanges) {
   const auto name = [](int number) { return std::to_string(100'000 + number); };
   Subscription subscription;
-  RangeIndex index;
+  RangeIndex<Subscription> index;
   index.add(0, {"", ""}, subscription);
   for (int i = 0; i < 20'000; ++i) index.add(0, {name(i), name(i + 1)}, subscription);
   for (int i = 0; i < 20'000; i += 2) index.remove(0, {name(i), name(i + 1)}, subscription);

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "base/glob.h"
+#include "base/range_index.h"
 #include "base/string_hash.h"
 #include "server/session/prefix_tree.h"
-#include "server/session/range_index.h"
 #include "server/session/subscription.h"
 
 namespace kvorum::server {
@@ -48,7 +48,7 @@ class PatternIndex {
 
   std::unordered_map<std::string, Subscriptions, StringHash, std::equal_to<>> exact_;
   PrefixTree<Patterns> patterns_;
-  RangeIndex ranges_;
+  RangeIndex<Subscription> ranges_;
 };
 
 bool is_compared(const Subscription& subscription);

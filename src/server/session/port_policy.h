@@ -39,6 +39,8 @@ struct PortPolicy {
   bool of_node = false;
   // The client stands for HTTP requests, each of which brings its credentials.
   bool relays_http = false;
+  // The client stands for calls of etcd's API, and sends the commands of etcd/commands.h.
+  bool relays_etcd = false;
   // The client prepares the node for the others, and is served while they get -LOADING.
   bool prepares = false;
   // When clients hold too much memory, it is closed as early as one that has not logged in.

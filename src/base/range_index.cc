@@ -1,4 +1,4 @@
-#include "server/session/range_index.h"
+#include "base/range_index.h"
 
 #include <ext/pb_ds/assoc_container.hpp>
 #include <string>
@@ -7,9 +7,8 @@
 
 #include "base/check.h"
 #include "base/key_selection.h"
-#include "server/session/pattern_index.h"
 
-namespace kvorum::server {
+namespace kvorum {
 
 namespace {
 
@@ -39,47 +38,47 @@ struct LastEndUpdate {
 }  // namespace
 
 // Boost.ICL does not fit: its memory grows with the square of the number of overlapping ranges.
-struct RangeIndex::Tree : __gnu_pbds::tree<PlaceRange, std::vector<Subscription*>, std::less<>,
-                                           __gnu_pbds::rb_tree_tag, LastEndUpdate> {
+struct PointerRanges::Tree : __gnu_pbds::tree<PlaceRange, std::vector<void*>, std::less<>,
+                                              __gnu_pbds::rb_tree_tag, LastEndUpdate> {
   size_t search(const node_const_iterator& node, const KeyPlaceView& key,
-                const Visit& visit) const {
+                FunctionRef<void(void*)> visit) const {
     if (node == node_end()) return 0;
     if (KeyPlaceView(*node.get_metadata()) <= key) return 1;
     const size_t seen = 1 + search(node.get_l_child(), key, visit);
-    const auto& [range, subscriptions] = **node;
+    const auto& [range, values] = **node;
     if (key < KeyPlaceView(range.first)) return seen;
     if (key < KeyPlaceView(range.second)) {
-      for (Subscription* subscription : subscriptions) visit(*subscription);
+      for (void* value : values) visit(value);
     }
     return seen + search(node.get_r_child(), key, visit);
   }
 };
 
-RangeIndex::RangeIndex() = default;
-RangeIndex::RangeIndex(RangeIndex&&) noexcept = default;
-RangeIndex& RangeIndex::operator=(RangeIndex&&) noexcept = default;
-RangeIndex::~RangeIndex() = default;
+PointerRanges::PointerRanges() = default;
+PointerRanges::PointerRanges(PointerRanges&&) noexcept = default;
+PointerRanges& PointerRanges::operator=(PointerRanges&&) noexcept = default;
+PointerRanges::~PointerRanges() = default;
 
 // Empty ranges are left out, because searches would visit them without finding anything.
-void RangeIndex::add(uint32_t database, const KeyBounds& bounds, Subscription& subscription) {
+void PointerRanges::add(uint32_t database, const KeyBounds& bounds, void* value) {
   if (bounds.empty()) return;
   if (!tree_) tree_ = std::make_unique<Tree>();
-  (*tree_)[range_of(database, bounds)].push_back(&subscription);
+  (*tree_)[range_of(database, bounds)].push_back(value);
 }
 
-void RangeIndex::remove(uint32_t database, const KeyBounds& bounds, Subscription& subscription) {
+void PointerRanges::remove(uint32_t database, const KeyBounds& bounds, void* value) {
   if (bounds.empty()) return;
   const PlaceRange range = range_of(database, bounds);
   CHECK(tree_ && tree_->find(range) != tree_->end(), "a range is undone that was never registered");
-  std::vector<Subscription*>& subscriptions = (*tree_)[range];
-  remove_subscription(subscriptions, subscription);
-  if (subscriptions.empty()) tree_->erase(range);
+  std::vector<void*>& values = (*tree_)[range];
+  CHECK(std::erase(values, value) == 1, "a value is removed that was never added");
+  if (values.empty()) tree_->erase(range);
   if (tree_->empty()) tree_.reset();
 }
 
-size_t RangeIndex::for_each_match(uint32_t database, std::string_view key,
-                                  const Visit& visit) const {
+size_t PointerRanges::for_each_match(uint32_t database, std::string_view key,
+                                     FunctionRef<void(void*)> visit) const {
   return tree_ ? tree_->search(tree_->node_begin(), {database, key}, visit) : 0;
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum
