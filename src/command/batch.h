@@ -53,7 +53,8 @@ namespace kvorum::command {
 //                                since feature level 1
 //   kind 10     grace:           prefix:bytes milliseconds:varint
 //                                keys with the prefix live at least this long after the entry's
-//                                stamp (state/grace.h); since feature level 10
+//                                stamp (state/grace.h); since feature level 10;
+//                                since level 12, so do leases (state/mvcc/leases.h)
 //   kind 13     space budget:    limit:varint spare:varint
 //                                see state/space_budget.h; since feature level 11
 //   kind 14     transaction:     watches:varint (key revision:varint change:varint since:varint)*

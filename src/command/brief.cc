@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "command/batch.h"
+#include "command/etcd/etcd_commands.h"
 #include "command/parse.h"
 
 namespace kvorum::command {
@@ -62,6 +63,7 @@ bool pops_member(const CommandSpec& spec) {
 }  // namespace
 
 bool is_brief(const CommandSpec& spec, Args args) {
+  if (has_flag(spec, kFlagEtcd)) return is_brief_etcd_write(spec, args);
   if (spec.group == "stream") {
     return spec.name == "xadd" ? !may_trim_much(args) : spec.name == "xack";
   }

@@ -19,6 +19,7 @@
 #include "state/database.h"
 #include "state/grace.h"
 #include "state/memory/portions.h"
+#include "state/mvcc/leases.h"
 
 namespace kvorum::command {
 
@@ -367,6 +368,7 @@ bool Executor::run_item(const ItemId& id, Keyspace& keys, resp::ReplyWriter& rep
     history_.set_policy(policy->max_bytes, policy->max_age_ms);
   } else if (auto* grace = std::get_if<BatchGrace>(&item_)) {
     extend_deadlines(keys, grace->prefix, keys.now() + grace->milliseconds);
+    if (keys.feature_level().has_etcd()) mvcc::extend_leases(keys, grace->milliseconds);
   } else if (auto* budget = std::get_if<BatchSpaceBudget>(&item_)) {
     meter_->set_limit(budget->limit, budget->spare);
   }
@@ -481,7 +483,7 @@ bool Executor::run_command(Keyspace& keys, Args args, std::string& out, resp::Pr
     if (audit_ != nullptr) audit_->begin_command(spec.name == "users" ? "acl" : spec.name);
     meter_->begin_command(spec, false);
     run_write_at_level(spec, keys, args, reply);
-    if (!keys.changed() && effects() != effects_before && !has_flag(spec, kFlagOnlyInLog)) {
+    if (!keys.changed() && effects() != effects_before && is_public(spec)) {
       ++tally_.changes;
     }
     if (has_flag(spec, kFlagChangesShared)) {

@@ -136,6 +136,7 @@ enum Flag : uint32_t {
   kFlagSetsSession = 1 << 18,  // changes how the connection's later commands run
   kFlagPops = 1 << 19,         // removes or delivers values, which arrive only in its reply
   kFlagPublishes = 1 << 20,
+  kFlagEtcd = 1 << 21,           // only the etcd port sees and sends it
   kFlagChangesShared = 1 << 22,  // client loops keep copies of what it changes, such as the users
   kFlagSelectsKeys = 1 << 23,    // a write that finds its keys when it runs
   kFlagMovesValues = 1 << 24,    // gives values other names: that of its first key, or all
@@ -257,6 +258,10 @@ inline FeatureLevel level_of(const CommandSpec& spec, Args args) {
 // Whether the row has any of these flags.
 constexpr bool has_flag(const CommandSpec& spec, uint32_t flags) {
   return (spec.flags & flags) != 0;
+}
+// Whether Redis clients know of it.
+constexpr bool is_public(const CommandSpec& spec) {
+  return !has_flag(spec, kFlagOnlyInLog | kFlagEtcd);
 }
 constexpr bool runs_script(const CommandSpec& spec) {
   return has_flag(spec, kFlagScript);

@@ -116,14 +116,13 @@ const CommandSpec* CommandTable::find_name(std::string_view name) const {
 
 const CommandSpec* CommandTable::find_public(std::string_view name) const {
   const CommandSpec* spec = find_name(name);
-  return spec != nullptr && has_flag(*spec, kFlagOnlyInLog) ? nullptr : spec;
+  return spec != nullptr && !is_public(*spec) ? nullptr : spec;
 }
 
 std::vector<const CommandSpec*> CommandTable::all_rows() const {
   std::vector<const CommandSpec*> rows;
   for (const Entry& entry : slots_) {
-    if (entry.spec != nullptr && (entry.spec->flags & kFlagOnlyInLog) == 0)
-      rows.push_back(entry.spec);
+    if (entry.spec != nullptr && is_public(*entry.spec)) rows.push_back(entry.spec);
   }
   return rows;
 }

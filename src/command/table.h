@@ -22,7 +22,7 @@ class CommandTable {
   const CommandSpec* find(Args args) const;
   // A row by its full name ("get", "client|id").
   const CommandSpec* find_name(std::string_view name) const;
-  // The same, without the rows that only the log has.
+  // The same, without the rows that Redis clients do not know.
   const CommandSpec* find_public(std::string_view name) const;
   // Top-level rows, sorted by name. subcommands() returns those of one container.
   std::vector<const CommandSpec*> rows() const;

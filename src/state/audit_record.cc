@@ -24,8 +24,9 @@ void AuditRecords::add(AuditRecord record) {
   if (kept_.empty() || kept_.back().cause != record.cause) {
     bytes += sizeof(AuditCause) + record.cause->author.size();
   }
-  const bool of_data =
-      record.type == AuditRecord::Type::kKey || record.type == AuditRecord::Type::kDatabase;
+  const bool of_data = record.type == AuditRecord::Type::kEtcdKey ||
+                       record.type == AuditRecord::Type::kKey ||
+                       record.type == AuditRecord::Type::kDatabase;
   if (bytes_ + bytes > bytes_max_ + (of_data ? 0 : bytes_max_ / 4)) {
     ++dropped_;
     return;

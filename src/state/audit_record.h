@@ -43,7 +43,7 @@ struct AuditCause {
 };
 
 struct AuditRecord {
-  enum class Type : uint8_t { kKey, kDatabase, kUser, kOption, kMember, kLog };
+  enum class Type : uint8_t { kKey, kDatabase, kUser, kOption, kMember, kLog, kEtcdKey };
 
   std::shared_ptr<const AuditCause> cause = {};
   Type type = Type::kKey;

@@ -60,11 +60,19 @@ void AuditRecorder::add(AuditRecord record) {
 void AuditRecorder::key_changed(EventId id, const EventKind& kind, std::string_view key) {
   const auto is = [&kind](const EventKind& other) { return kind.number == other.number; };
   if ((kind.number & events::kRepeated) != 0 || is(events::kFlushed) || is(events::kSwapDb)) return;
-  const auto begins_key = [name = shown_key(key)](const std::string& prefix) {
-    return name.starts_with(prefix);
-  };
+  add_change(AuditRecord::Type::kKey, id, kind, key, shown_key(key));
+}
+
+void AuditRecorder::etcd_key_changed(EventId id, const EventKind& kind, std::string_view key) {
+  add_change(AuditRecord::Type::kEtcdKey, id, kind, key, key);
+}
+
+void AuditRecorder::add_change(AuditRecord::Type type, EventId id, const EventKind& kind,
+                               std::string_view target, std::string_view name) {
+  const auto is = [&kind](const EventKind& other) { return kind.number == other.number; };
+  const auto begins_key = [name](const std::string& prefix) { return name.starts_with(prefix); };
   if (std::ranges::none_of(prefixes_, begins_key)) return;
-  AuditRecord record{.event = kind.name, .id = id, .target = std::string(key)};
+  AuditRecord record{.type = type, .event = kind.name, .id = id, .target = std::string(target)};
   // No client has asked for these, even if its command came across something that was due.
   if (is(events::kExpired) || is(events::kHExpired) || is(events::kEvicted)) {
     record.cause = std::make_shared<AuditCause>(AuditCause{cause_.time, cause_.index});

@@ -29,6 +29,8 @@ class AuditRecorder {
   void begin_command(std::string_view name);
 
   void key_changed(EventId id, const EventKind& kind, std::string_view key);
+  // `id` has the revision of the MVCC database.
+  void etcd_key_changed(EventId id, const EventKind& kind, std::string_view key);
   // Stands for the events of all its keys, which begin at `first`.
   void database_changed(EventId first, std::string_view event, uint32_t database);
   void user_changed(std::string_view event, std::string_view name, std::string rules = {});
@@ -41,6 +43,9 @@ class AuditRecorder {
 
  private:
   void add(AuditRecord record);
+  // `name` is the key as clients know it.
+  void add_change(AuditRecord::Type type, EventId id, const EventKind& kind,
+                  std::string_view target, std::string_view name);
 
   std::vector<std::string> prefixes_;
   const Deliver deliver_;

@@ -59,6 +59,8 @@ class Meter : public storage::Transaction {
   virtual void begin_write();
   // Before each command of the write, also in a script. Only LegacyMeter cares which one it is.
   virtual void begin_command(const CommandSpec&, bool /*in_script*/) {}
+  // The write is an addition, although it may have erased rows of indexes and old changes.
+  void note_addition() { counts_.is_addition = true; }
   // False: it does not fit.
   [[nodiscard]] virtual bool end_write(Keyspace& keys);
   // What the current write may still add, at most.
@@ -182,6 +184,7 @@ class Meter : public storage::Transaction {
     int64_t renewed = 0;   // bytes that were not counted as growth
     bool extends = false;  // a key is new, or a value is longer
     bool removes = false;
+    bool is_addition = false;
   };
   // A row that these counts include, so that changing it again and again counts once.
   struct Recent {

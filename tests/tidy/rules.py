@@ -19,9 +19,9 @@ SHORT_IMPORTS = [
 ]
 
 SERVER = ["src/base", "config", "resp", "raft", "storage", "src/net", "src/state", "src/rdb"]
-SERVER += ["src/command", "src/script", "src/peer", "src/replica", "src/identity"]
+SERVER += ["src/etcd", "src/command", "src/script", "src/peer", "src/replica", "src/identity"]
 FRONT_ENDS = ["src/frontend/http", "src/frontend/dns", "src/frontend/sentinel"]
-FRONT_ENDS += ["src/frontend/consul"]
+FRONT_ENDS += ["src/frontend/consul", "src/frontend/etcd"]
 CLIENT = ["src/base", "resp", "src/net", "src/client"]
 # A module's folder, and the folders and files that it may include beside its own. A module inside
 # another comes first.
@@ -37,14 +37,18 @@ MODULES = {
     "storage/salvage": ["src/base", "storage/store", "storage/working_set"],
     "src/net": ["src/base"],
     "src/grpc": ["src/base", "src/net"],
+    "src/etcd": ["src/base", "src/grpc/protobuf.h", "src/grpc/status.h"],
     "src/rdb": ["src/base", "resp"],
-    "src/state": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb"],
-    "src/command": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb", "src/state"],
+    "src/state": ["src/base", "resp", "storage/store", "raft/types.h", "src/rdb", "src/etcd"],
+    "src/command": [
+        *["src/base", "resp", "storage/store", "raft/types.h", "src/rdb", "src/state"],
+        *["src/etcd", "src/grpc/protobuf.h"],
+    ],
     "src/script": ["src/base", "resp", "src/rdb", "src/state", "src/command"],
     "src/peer": ["src/base", "resp", "raft", "storage", "src/net"],
     "src/replica": [
         *["src/base", "config", "raft", "storage"],
-        *["src/state", "src/command", "src/peer"],
+        *["src/etcd", "src/state", "src/command", "src/peer"],
     ],
     "src/identity": ["src/base", "raft", "src/peer/ask_error.h", "src/replica/members"],
     "src/client": ["src/base", "resp", "src/net"],
@@ -57,7 +61,8 @@ MODULES = {
         *[*CLIENT, "config"],
         *["src/frontend/http/cross_site.h", "src/frontend/http/request_text.h"],
     ],
-    "src/node": [*SERVER, "src/client", "src/checks", "src/server", *FRONT_ENDS],
+    "src/frontend/etcd": [*CLIENT, "src/grpc", "src/etcd"],
+    "src/node": [*SERVER, "src/grpc", "src/client", "src/checks", "src/server", *FRONT_ENDS],
     "src/embedded": [
         *CLIENT,
         *["config", "storage/store/store.h", "src/state", "src/command", "src/replica"],
@@ -141,7 +146,7 @@ MUTEX_HOLDERS = {  # path: why it may
 
 # Replicas must compute the same from the same log: no clock, no randomness of their own.
 CORES = ("raft/", "src/identity/")
-DETERMINISTIC = (*CORES, "src/rdb/", "src/state/", "src/command/", "src/script/")
+DETERMINISTIC = (*CORES, "src/etcd/", "src/rdb/", "src/state/", "src/command/", "src/script/")
 CHANCE = re.compile(
     r"\bstd::s?rand\b|(?<![\w.>:])s?rand\(|(?<![\w.>])(std::|::)?time\((?!\))"
     r"|\b(system_clock|steady_clock|high_resolution_clock|random_device)\b"

@@ -46,6 +46,10 @@ std::optional<Denial> check_keys(const Patterns& allowed, const CommandSpec& spe
   // These name the history of changes, which shows each user only the keys that it may read.
   const bool reads_history = spec.group == "stream" && std::holds_alternative<Local>(spec.handler);
   if (allowed.all || reads_history) return std::nullopt;
+  // Only its handler knows which keys such a command concerns.
+  if (has_flag(spec, kFlagEtcd) && !allowed.contain("*", is_write(spec) ? kMayBoth : kMayRead)) {
+    return Denial{Reason::kKey, "*"};
+  }
   size_t position = 0;
   for (const auto& [key, flags] : flagged_keys_of(spec, args)) {
     if (!allowed.allow(key, access_in(flags)))

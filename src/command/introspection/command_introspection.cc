@@ -123,7 +123,7 @@ void write_info(const CommandTable& table, const CommandSpec& spec, ReplyWriter&
 // The command that COMMAND GETKEYS is asked about. nullptr: an error reply was written.
 const CommandSpec* called(const CommandTable& table, Args call, ReplyWriter& reply) {
   const CommandSpec* spec = table.find(call);
-  if (spec == nullptr) {
+  if (spec == nullptr || !is_public(*spec)) {
     reply.error("ERR Invalid command specified");
   } else if (key_specs_of(*spec).empty() && spec->find_keys == nullptr) {
     reply.error("ERR The command has no key arguments");

@@ -10,6 +10,8 @@
 #include "state/collection/hash.h"
 #include "state/collection/stored.h"
 #include "state/memory/portions.h"
+#include "state/mvcc/compaction.h"
+#include "state/mvcc/leases.h"
 
 namespace kvorum::command {
 namespace {
@@ -140,6 +142,10 @@ uint64_t do_piece(Keyspace& keys, const Piece& piece, uint64_t rows_max) {
     case DueWork::kRepairKeys:
       keys.keys().repair(rows_max);
       return rows_max;
+    case DueWork::kExpireLease:
+      return mvcc::expire_lease(keys, piece.row, name_of_due_work(piece.row));
+    case DueWork::kCompact:
+      return mvcc::continue_compaction(keys, piece.row, name_of_due_work(piece.row), rows_max);
     case DueWork::kDatabases:
     case DueWork::kSpaceBudget:
     case DueWork::kRemovals:
@@ -155,6 +161,19 @@ std::string due_row(UnixMillis time, DueWork work) {
   std::string row = begin_of(time);
   row.push_back(static_cast<char>(work));
   return row;
+}
+
+std::string_view name_of_due_work(std::string_view row) {
+  return row.substr(kNameAt);
+}
+
+void for_each_due_row(storage::View& view, DueWork work, std::optional<std::string_view> after,
+                      UnixMillis until, FunctionRef<bool(std::string_view row)> visit) {
+  const std::string start = std::string(after.value_or("")) + kDuePrefix;
+  view.for_each_element_of({&kDuePrefix, 1}, start, [&](std::string_view row, std::string_view) {
+    if (!is_due_work(row) || time_of(row) >= until) return false;
+    return static_cast<DueWork>(row[kNameAt - 1]) != work || visit(row);
+  });
 }
 
 UnixMillis first_due(storage::View& view) {
@@ -211,7 +230,7 @@ bool removes_abandoned(std::string_view row) {
   if (row.size() < kNameAt || !is_due_work(row)) return false;
   const auto work = static_cast<DueWork>(row[kNameAt - 1]);
   return work == DueWork::kRemoveBody || work == DueWork::kRemoveRows ||
-         work == DueWork::kRemoveSpace;
+         work == DueWork::kRemoveSpace || work == DueWork::kCompact;
 }
 
 uint64_t abandoned_bytes(Keyspace& keys, std::string_view row, std::string_view progress,

@@ -11,6 +11,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,6 +30,8 @@ enum class DueWork : uint8_t {
   kRepairKeys = 6,    // since feature level 6; see KeyStore::repair
   kSpaceBudget = 7,   // never due; since feature level 11; see space_budget.h
   kRemovals = 8,      // never due; since feature level 12; see removals.h
+  kExpireLease = 9,   // name: the lease:u64be; since feature level 12; see mvcc/leases.h
+  kCompact = 10,      // name: a revision:u64be, or none; since level 12; see mvcc/compaction.h
 };
 
 // The earliest time at which keys expire or other work is due; 0: never.
@@ -43,6 +46,10 @@ inline constexpr UnixMillis kAnyTime = kNeverDue - 1;
 
 // The beginning of the rows for this work.
 std::string due_row(UnixMillis time, DueWork work);
+std::string_view name_of_due_work(std::string_view row);
+// The rows of this work that is due before `until`, behind the row `after`, while `visit` agrees.
+void for_each_due_row(storage::View& view, DueWork work, std::optional<std::string_view> after,
+                      UnixMillis until, FunctionRef<bool(std::string_view row)> visit);
 // The row that records that fields of a hash expire.
 std::string expire_fields_row(std::string_view stored_name, UnixMillis deadline);
 
@@ -59,7 +66,8 @@ AbandonedRows abandoned_rows(Keyspace& keys, std::string_view body);
 
 void abandon_space(Keyspace& keys, uint32_t space);
 
-// Whether the row is a piece of work that one of the three functions above has recorded.
+// Whether the row is a piece of work that one of the three functions above, or a compaction, has
+// recorded.
 bool removes_abandoned(std::string_view row);
 // The keys and values that such work will remove, counted until they reach `enough` bytes.
 uint64_t abandoned_bytes(Keyspace& keys, std::string_view row, std::string_view progress,

@@ -1,0 +1,100 @@
+#include "state/mvcc/compaction.h"
+
+#include <algorithm>
+#include <string>
+
+#include "state/collection/due_work.h"
+
+namespace kvorum::command::mvcc {
+
+namespace {
+
+// A step may have to read so much from the disk, while all writes wait.
+constexpr size_t kRemovalStepBytesMax = 2 << 20;
+
+void erase_change(Body& body, State& state, EventId id, size_t key_bytes, uint64_t value_bytes) {
+  body.erase(kChanges, id_key(id));
+  if (value_bytes > kInlineValueBytesMax) body.erase(kValues, id_key(id));
+  state.bytes -= counted_bytes(key_bytes, value_bytes);
+}
+
+// A put stays until the next change of its key is compacted. A deletion goes at once.
+void remove_for(Body& body, State& state, const std::string& key, const Record& record) {
+  if (!record.is_creation()) {
+    erase_change(body, state, record.earlier[0], key.size(), record.replaced_bytes);
+  }
+  if (!record.is_deletion()) return;
+  erase_change(body, state, record.id, key.size(), 0);
+  const std::optional<std::string_view> last = body.find(kDeleted, key);
+  if (last && Record::decode(*last).id == record.id) body.erase(kDeleted, key);
+}
+
+void remove_marks_below(Body& body, uint64_t revision) {
+  body.for_each(kMarks, {}, [&](std::string_view time, std::string_view marked) {
+    if (ByteReader(marked).varint() + 1 >= revision) return false;
+    body.erase(kMarks, time);
+    return true;
+  });
+}
+
+}  // namespace
+
+void compact(Keyspace& keys, int64_t revision, UnixMillis delay_ms) {
+  State state = State::read(keys.view());
+  state.floor = revision;
+  Body(keys, kBody).put(kState, {}, state.encode());
+  keys.put_element(Joined(due_row(keys.now() + delay_ms, DueWork::kCompact),
+                          NumberBytes::u64_be(static_cast<uint64_t>(revision))),
+                   {});
+}
+
+int64_t revision_at(Keyspace& keys, UnixMillis time) {
+  int64_t revision = 0;
+  const NumberBytes end = NumberBytes::u64_be(time + 1);
+  Body(keys, kBody).for_each_back(kMarks, end, [&](std::string_view, std::string_view marked) {
+    revision = static_cast<int64_t>(ByteReader(marked).varint());
+    return false;
+  });
+  return revision;
+}
+
+// The row with the delay only begins the removal. Work with a time would hold up the expiry of
+// leases and fields, so the steps have none.
+uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_view name,
+                             uint64_t rows_max) {
+  Body body(keys, kBody);
+  State state = State::read(keys.view());
+  if (name.empty()) {
+    remove_replaced(body, state, rows_max);
+  } else {
+    state.removable = std::max(state.removable, static_cast<int64_t>(get_u64_be(name.data())));
+    keys.put_element(due_row(kAnyTime, DueWork::kCompact), {});
+  }
+  if (!name.empty() || !state.has_rows_to_remove()) keys.erase_element(row);
+  body.put(kState, {}, state.encode());
+  return name.empty() ? rows_max : 1;
+}
+
+void remove_replaced(Body& body, State& state, uint64_t changes_max) {
+  const EventId end{static_cast<uint64_t>(state.removable), 0};
+  EventId next = end;
+  uint64_t changes = 0;
+  size_t bytes = 0;
+  std::string key;
+  body.for_each(kChanges, id_key(state.removed_to), [&](std::string_view, std::string_view row) {
+    const Change change = Change::decode(row);
+    if (change.record.id >= end || changes == changes_max || bytes >= kRemovalStepBytesMax) {
+      next = std::min(end, change.record.id);
+      return false;
+    }
+    ++changes;
+    bytes += row.size();
+    key = change.key;
+    remove_for(body, state, key, change.record);
+    return true;
+  });
+  state.removed_to = next;
+  remove_marks_below(body, next.revision);
+}
+
+}  // namespace kvorum::command::mvcc

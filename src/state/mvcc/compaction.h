@@ -1,0 +1,28 @@
+// Compaction of the MVCC database. It raises the floor at once. Due work later removes what the
+// changes below the floor have replaced, in steps.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "state/collection/body.h"
+#include "state/mvcc/rows.h"
+
+namespace kvorum::command::mvcc {
+
+// `revision` must be above the floor, and not above the current revision. Nothing is removed for
+// `delay_ms`, so that responses and watches that are under way can finish.
+void compact(Keyspace& keys, int64_t revision, UnixMillis delay_ms);
+
+// The revision that was current at `time`, or an earlier one. 0 if that is not known any more.
+int64_t revision_at(Keyspace& keys, UnixMillis time);
+
+// Does a piece of DueWork::kCompact, whose row and name are given. Returns how much of
+// `rows_max` it has used.
+uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_view name,
+                             uint64_t rows_max);
+
+// One step of the removal, over at most `changes_max` changes. The caller stores the state.
+void remove_replaced(Body& body, State& state, uint64_t changes_max);
+
+}  // namespace kvorum::command::mvcc
