@@ -53,6 +53,7 @@ void add_command_log(Rows& rows);
 void add_consul(Rows& rows);
 void add_dns(Rows& rows);
 void add_http(Rows& rows);
+void add_etcd(Rows& rows);
 void add_services(Rows& rows);
 void add_tuning(Rows& rows);
 // After the rows of Config's sections, some of which it completes.

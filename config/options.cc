@@ -443,6 +443,7 @@ Rows make_rows() {
   add_dns(rows);
   add_services(rows);
   add_consul(rows);
+  add_etcd(rows);
   add_consensus(rows);
   add_log_memory(rows);
   add_reads(rows);

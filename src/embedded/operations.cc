@@ -83,6 +83,7 @@ tl::expected<LinkOptions, Outcome> Operations::admit(const kvorum_access& access
 tl::expected<const CommandSpec*, Outcome> Operations::find(command::Args words) const {
   if (words.empty()) return refuse("ERR the command is empty");
   const CommandSpec* spec = command::is_qualified(words[0]) ? nullptr : node_.table.find(words);
+  if (spec != nullptr && !is_public(*spec)) spec = nullptr;
   std::string error = node_.table.refusal(spec, words);
   if (error.empty()) error = replica::level_refusal(*spec, words, node_.state);
   if (!error.empty()) return refuse(std::move(error));

@@ -23,6 +23,7 @@
 #include "node/ports/consul_port.h"
 #include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
+#include "node/ports/etcd_port.h"
 #include "node/ports/http_port.h"
 #include "node/ports/registry_thread.h"
 #include "node/process.h"
@@ -126,6 +127,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->open_http(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_dns(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_consul(); !s) return tl::unexpected(s.error());
+  if (Status s = node->open_etcd(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_checker(); !s) return tl::unexpected(s.error());
   if (Status s = node->open_audit_log(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
@@ -433,6 +435,7 @@ Status Node::run(bool handle_signals) {
   maintain_disk();
   raft_->post(replica::RaftStage::Tick{});
   if (http_) http_->start();
+  if (etcd_) etcd_->start();
   if (registry_thread_) registry_thread_->start();
   control_.run();
   shut_down();
@@ -474,6 +477,8 @@ void Node::hand_over() {
   // In a takeover no write can succeed, so only replies that are on their way are waited for.
   const std::chrono::milliseconds patience(
       takeover ? 0 : settings_.snapshot()->server.request_timeout_ms);
+  // Its calls need the client loops.
+  if (etcd_ && loops_started_ && !etcd_->drain(patience)) return;
   if (!loops_started_ || loops_.drain_connections(clock_.monotonic(), patience)) control_.stop();
 }
 
@@ -540,6 +545,7 @@ void Node::shut_down() {
   disk_timer_.reset();
   look_timer_.reset();
   if (http_) http_->stop();
+  if (etcd_) etcd_->stop();
   if (registry_thread_) registry_thread_->stop();
   if (dns_) dns_->close();
   if (consul_) consul_->close();

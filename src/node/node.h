@@ -56,6 +56,7 @@ namespace kvorum::server {
 class AuditLog;
 class ConsulPort;
 class DnsPort;
+class EtcdPort;
 class RegistryThread;
 class HttpPort;
 class SentinelPort;
@@ -106,6 +107,7 @@ class Node {
   RegistryThread& registry_thread();
   Status open_dns();
   Status open_consul();
+  Status open_etcd();
   Status open_checker();
   Status first_configuration();
   Status begin_promises();
@@ -200,6 +202,7 @@ class Node {
   std::unique_ptr<AuditLog> audit_;  // null without audit.file
   std::unique_ptr<TopologyTracker> topology_;
   std::unique_ptr<HttpPort> http_;                   // null without http.port
+  std::unique_ptr<EtcdPort> etcd_;                   // null without etcd.port
   std::unique_ptr<RegistryThread> registry_thread_;  // null without the next three
   std::unique_ptr<DnsPort> dns_;                     // null without dns.port
   std::unique_ptr<ConsulPort> consul_;               // null without consul.port

@@ -12,6 +12,7 @@
 #include "node/ports/consul_port.h"
 #include "node/ports/descriptor_limits.h"
 #include "node/ports/dns_port.h"
+#include "node/ports/etcd_port.h"
 #include "node/ports/http_port.h"
 #include "node/ports/registry_access.h"
 #include "node/ports/registry_thread.h"
@@ -84,6 +85,12 @@ Status Node::open_consul() {
   consul_ = std::make_unique<ConsulPort>(*services_, registry_thread(), certificates_);
   if (http_) http_->report(consul_->counters());
   return consul_->listen();
+}
+
+Status Node::open_etcd() {
+  if (config_.etcd.port == 0) return ok();
+  etcd_ = std::make_unique<EtcdPort>(*services_, ready_);
+  return etcd_->listen();
 }
 
 Status Node::open_checker() {

@@ -118,6 +118,7 @@ Status check_ports_differ(const Config& config) {
                         {"raft.peer_port", config.raft.peer_port, config.server.bind},
                         {"http.port", config.http.port, config.http.bind},
                         {"consul.port", config.consul.port, config.consul.bind},
+                        {"etcd.port", config.etcd.port, config.etcd.bind},
                         {"dns.port", config.dns.port, config.dns.bind}};
   struct Listener {
     std::string_view option;
@@ -237,6 +238,7 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
     note(check_addresses("http.bind", config.http.bind));
   }
   if (config.consul.port != 0) note(check_addresses("consul.bind", config.consul.bind));
+  if (config.etcd.port != 0) note(check_addresses("etcd.bind", config.etcd.bind));
   if (config.dns.port != 0) {
     note(dns::Settings::from(config));
     note(check_addresses("dns.bind", config.dns.bind));

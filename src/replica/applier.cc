@@ -16,6 +16,7 @@
 #include "replica/space_reclaimer.h"
 #include "state/audit_recorder.h"
 #include "state/collection/due_work.h"
+#include "state/mvcc/rows.h"
 
 namespace kvorum::replica {
 
@@ -479,6 +480,7 @@ Applier::Published Applier::published_of(storage::View& view) {
   return {.index = state.applied.index,
           .stamp = state.stamp,
           .revision = state.revision,
+          .etcd_revision = level.has_etcd() ? command::mvcc::State::read(view).revision : 0,
           .key_count = state.key_count,
           .expiring_count = state.expiring_count,
           .first_deadline = command::first_due(view),
@@ -510,6 +512,7 @@ void Applier::publish(const Published& after) {
   state_.users.applied_version.store(after.users_version, std::memory_order_relaxed);
   state_.space.publish(after.budget);
   state_.applied_index.store(after.index.value());
+  state_.etcd_revision.store(after.etcd_revision);
   // Last, so that a thread that sees this change takes a new view.
   if (state_.joining() && raft::find_member(store_.applied_state().configuration->members,
                                             raft::NodeId(state_.joining_id.load())) != nullptr) {

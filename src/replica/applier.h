@@ -97,6 +97,7 @@ class Applier final : public Stage {
     raft::Index index;
     UnixMillis stamp = 0;
     uint64_t revision = 0;
+    int64_t etcd_revision = 0;
     uint64_t key_count = 0;
     uint64_t expiring_count = 0;
     UnixMillis first_deadline = 0;

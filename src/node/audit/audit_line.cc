@@ -8,7 +8,8 @@ namespace kvorum::server {
 
 std::string audit_line(const command::AuditRecord& record) {
   using Type = command::AuditRecord::Type;
-  constexpr std::string_view kTypes[] = {"key", "database", "user", "option", "member", "log"};
+  constexpr std::string_view kTypes[] = {"key",    "database", "user", "option",
+                                         "member", "log",      "etcd"};
   const command::AuditCause& cause = *record.cause;
   std::string line = fmt::format(R"({}{}","type":"{}","event":"{}","id":"{}")", kAuditLineStart,
                                  time_text(cause.time), kTypes[static_cast<size_t>(record.type)],
@@ -24,7 +25,7 @@ std::string audit_line(const command::AuditRecord& record) {
     add("db", std::to_string(changed.database));
     if (record.type == Type::kKey) add("key", http::json_text(changed.key));
   } else {
-    add_text("target", record.target);
+    add_text(record.type == Type::kEtcdKey ? "key" : "target", record.target);
   }
   add_text("detail", record.detail);
   const command::Author author = command::Author::decode(cause.author);

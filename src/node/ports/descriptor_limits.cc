@@ -15,7 +15,9 @@ namespace {
 uint32_t room_for_clients(const Config& config) {
   const uint32_t http = config.http.port == 0 ? 0 : 2 * config.http.max_connections;
   const uint32_t consul = config.consul.port == 0 ? 0 : config.consul.max_connections;
-  const uint32_t others = http + consul + DnsPort::descriptors(config) + room_for_probes(config);
+  const uint32_t etcd = config.etcd.port == 0 ? 0 : config.etcd.max_connections;
+  const uint32_t others =
+      http + consul + etcd + DnsPort::descriptors(config) + room_for_probes(config);
   const uint32_t room = make_room_for_clients(config.server.max_clients + others);
   return room - std::min(room, others);
 }
@@ -33,6 +35,8 @@ void fit_connections(std::string_view option, uint32_t& connections, uint32_t sh
 void fit_http(Config& config) {
   if (config.http.port != 0)
     fit_connections("http.max_connections", config.http.max_connections, 4);
+  if (config.etcd.port != 0)
+    fit_connections("etcd.max_connections", config.etcd.max_connections, 4);
   if (config.consul.port == 0) return;
   fit_connections("consul.max_connections", config.consul.max_connections, 3);
 }

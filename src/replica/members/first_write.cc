@@ -8,6 +8,7 @@
 #include "command/batch.h"
 #include "command/parse.h"
 #include "command/settings/settings_ledger.h"
+#include "etcd/commands.h"
 #include "state/database.h"
 
 namespace kvorum::replica {
@@ -31,6 +32,7 @@ bool is_nodes_own(const command::BatchCommand& logged) {
     return command::is_word(name, word);
   };
   if (is("reporter") || is("reportcounts")) return true;
+  if (is(etcd::kAnnounce) || is(etcd::kAutoCompact)) return true;
   if (is("users") && args[1] == "PASSWORD" && args.size() == 3) {
     const auto report = command::acl::decode_password_report(args[2]);
     return report && !report->wanted;

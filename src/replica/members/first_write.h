@@ -31,7 +31,8 @@ struct WriteMark {
 };
 
 // False if the batch has only what nodes write without a client: subscriber counts, the options
-// that a node was started with, the results of health checks, and agents' heartbeats.
+// that a node was started with, the results of health checks, agents' heartbeats, and the etcd
+// port's own writes.
 bool has_client_write(std::string_view batch);
 
 // For the leader: whether it may propose a client's write now. Changes the mark if necessary.

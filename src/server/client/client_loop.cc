@@ -36,7 +36,9 @@ constexpr std::string_view kOnlyUnixSocket =
 
 // While the default user needs no password, the socket's permissions are the only protection.
 bool bypasses_unix_socket(const Session& session, const Config& config) {
-  return session.port->relays_http && config.server.port == 0 && config.tls.port == 0 &&
+  const bool is_relayed =
+      session.port->relays_http || (session.port->relays_etcd && !session.port->of_node);
+  return is_relayed && config.server.port == 0 && config.tls.port == 0 &&
          !config.server.unix_socket.empty() && session.account->is_open() &&
          !is_unix_socket(session.info.address);
 }

@@ -113,6 +113,7 @@ void LoopGroup::read_granted(uint32_t loop, uint64_t context, bool granted, raft
 void LoopGroup::applied_moved(raft::Index index) {
   messages_->post_applied(index);
   for (auto& loop : loops_) loop->post_applied(index);
+  if (on_applied_) on_applied_();
 }
 
 void LoopGroup::events_skipped() {

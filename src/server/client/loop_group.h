@@ -52,6 +52,9 @@ class LoopGroup final : public Loops {
   // Sends a message to the subscribers with PortPolicy::hears_announcements. Any thread.
   void announce(std::string channel, std::string message);
 
+  // Before any stage runs. `observer` is called on the applier's thread with each applied_moved().
+  void on_applied(std::function<void()> observer) { on_applied_ = std::move(observer); }
+
   void batch_done(uint32_t loop, replica::BatchOutcome outcome) override;
   void batch_executed(uint32_t loop, uint64_t batch,
                       const std::vector<command::ReachedRevision>& reached) override;
@@ -70,6 +73,7 @@ class LoopGroup final : public Loops {
   std::unique_ptr<LoopChannel> channel_;
   std::unique_ptr<MessageExchange> messages_;
   std::vector<std::unique_ptr<ClientLoop>> loops_;
+  std::function<void()> on_applied_;
   std::optional<Monotonic> drain_until_;
   bool flushes_messages_ = false;
   std::atomic<bool> messages_flushed_{false};

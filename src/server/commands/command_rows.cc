@@ -5,6 +5,7 @@
 #include <cctype>
 
 #include "command/acl/stored_users.h"
+#include "command/etcd/etcd_commands.h"
 #include "command/families.h"
 #include "command/settings/settings_command.h"
 #include "command/shared/cache_commands.h"
@@ -17,6 +18,7 @@ namespace kvorum::server {
 void add_all_rows(command::CommandTable& table, Saves saves) {
   command::add_families(table);
   script::add_script_commands(table);
+  table.add(command::etcd_commands());
   table.add(connection_commands());
   table.add(client_commands());
   table.add(tracking_commands());

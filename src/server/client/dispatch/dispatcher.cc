@@ -108,7 +108,7 @@ bool needs_intact_store(const CommandSpec& spec, storage::Store& store) {
 const CommandSpec* find_row(const NodeServices& node, command::Args args) {
   if (command::is_qualified(args[0])) return nullptr;
   const CommandSpec* spec = node.table.find(args);
-  if (spec != nullptr && has_flag(*spec, command::kFlagOnlyInLog)) return nullptr;
+  if (spec != nullptr && !is_public(*spec)) return nullptr;
   if (spec == nullptr || spec->group != "stream") return spec;
   const CommandSpec* of_history = node.history_table.find_name(spec->name);
   if (of_history == nullptr) return spec;
@@ -118,12 +118,21 @@ const CommandSpec* find_row(const NodeServices& node, command::Args args) {
   return reads_history ? of_history : spec;
 }
 
+namespace {
+
+const CommandSpec* row_for(const PortPolicy& port, const NodeServices& node, command::Args args) {
+  if (port.relays_etcd) return node.table.find(args);
+  return port.serves_data() ? find_row(node, args) : port.own_commands->find(args);
+}
+
+}  // namespace
+
 Verdict Dispatcher::run(Session& session, command::Args args) {
   const bool serves_data = session.port->serves_data();
   if (renamed_.any() && serves_data && !session.port->prepares && !renamed_.translate(args)) {
     return answers_.refuse(session, {nullptr, args}, command::unknown_command(args));
   }
-  Call call{serves_data ? find_row(node_, args) : session.port->own_commands->find(args), args};
+  Call call{row_for(*session.port, node_, args), args};
   if (call.spec == nullptr && is_http(args[0])) return close_http(session);
   if (const auto held = gate_.identify(session, call)) return *held;
   if (const std::string error = refusal(session, call); !error.empty()) {
@@ -223,6 +232,7 @@ std::optional<Verdict> Dispatcher::hold_watch(Session& session, const Call& call
 bool Dispatcher::paused(const Session& session, const Call& call) const {
   int64_t until = node_.paused_until_ns.load(std::memory_order_relaxed);
   if (until == 0 || node_.clock.monotonic().count() >= until) return false;
+  if (session.port->relays_etcd) return false;  // its leases would run out
   if (!node_.pause_writes_only.load(std::memory_order_relaxed)) {
     return !has_flag(*call.spec, command::kFlagAdmin) || is_write(*call.spec);
   }

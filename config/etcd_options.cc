@@ -1,0 +1,25 @@
+#include "config/option_rows.h"
+
+namespace kvorum::config {
+
+void add_etcd(Rows& rows) {
+  constexpr int64_t kYearSeconds = int64_t{365} * 86'400;
+  rows.push_back({"etcd.port", "etcd.port", "etcd-port", kAtStart,
+                  number(FIELD(etcd.port), 0, 65535),
+                  "Port for etcd's API, usually 2379. 0 disables it."});
+  const auto add = start_option_adder(rows);
+  add("etcd.bind", list(FIELD(etcd.bind)),
+      "Addresses of the etcd port, in the format of server.bind.");
+  add("etcd.advertise_urls", list(FIELD(etcd.advertise_urls)),
+      "URLs of this member's etcd port, which clients get from MemberList. If the list is empty, "
+      "the URL follows from etcd.bind and from the address that the member announces.");
+  add("etcd.max_connections", number(FIELD(etcd.max_connections), 1, 1'000'000),
+      "Maximum number of simultaneous connections to the etcd port.");
+  add("etcd.auto_compaction_s", number(FIELD(etcd.auto_compaction_s), 0, 10 * kYearSeconds),
+      "Age in seconds after which old revisions are compacted. The lowest value among the members "
+      "with etcd.port applies. With 0, this member leaves compaction to the clients.");
+  add("etcd.progress_interval_ms", number(FIELD(etcd.progress_interval_ms), 100, 3'600'000),
+      "Interval of the progress notifications for idle watches that ask for them.");
+}
+
+}  // namespace kvorum::config

@@ -1,0 +1,112 @@
+#include "frontend/etcd/outbox.h"
+
+#include <utility>
+
+#include "etcd/commands.h"
+
+namespace kvorum::etcd {
+
+namespace {
+
+// Shorter bytes are copied faster than they are shared.
+constexpr size_t kSharedBytesMin = 1024;
+constexpr size_t kSliceIdBytesMax = 16 << 10;
+
+}  // namespace
+
+void Outbox::send(std::string head, std::shared_ptr<const Body> body) {
+  if (status_) return;
+  Message message{std::move(head), std::move(body)};
+  if (!queue_ && (!message.body || message.body->runs().empty())) return write_whole(message);
+  queued_bytes_ += message.size();
+  held_bytes_ += message.held_bytes();
+  if (queue_) return queue_->push_back(std::move(message));
+  queue_.emplace().push_back(std::move(message));
+  write_queued();
+}
+
+void Outbox::finish(grpc::Status status) {
+  if (status_) return;
+  status_ = std::move(status);
+  if (!queue_) call_.finish(*status_);
+}
+
+void Outbox::on_drained() {
+  if (queue_ && !slice_) write_queued();
+}
+
+void Outbox::write_whole(const Message& message) {
+  call_.begin_message(message.size());
+  call_.write(std::string_view(message.head));
+  if (!message.body) return;
+  const std::string& literal = message.body->literal();
+  if (literal.size() < kSharedBytesMin) return call_.write(std::string_view(literal));
+  call_.write(std::shared_ptr<const std::string>(message.body, &literal));
+}
+
+void Outbox::write_queued() {
+  for (; !queue_->empty(); queue_->pop_front()) {
+    const Message& message = queue_->front();
+    if (!message.body || message.body->runs().empty()) {
+      write_whole(message);
+    } else if (!continue_message(message)) {
+      return;
+    }
+    queued_bytes_ -= message.size();
+    held_bytes_ -= message.held_bytes();
+  }
+  queue_.reset();
+  status_ ? call_.finish(*status_) : call_.want_drained();
+}
+
+// False: it waits for a slice, or for the client.
+bool Outbox::continue_message(const Message& message) {
+  const Body& body = *message.body;
+  if (!position_) {
+    position_ = Position();
+    call_.begin_message(message.size());
+    call_.write(std::string_view(message.head));
+  }
+  Position& at = *position_;
+  const bool is_last = at.run == body.runs().size();
+  const size_t end = is_last ? body.literal().size() : body.runs()[at.run].offset;
+  call_.write(std::string_view(body.literal()).substr(at.literal_bytes, end - at.literal_bytes));
+  at.literal_bytes = end;
+  if (is_last) {
+    position_.reset();
+    return true;
+  }
+  if (call_.unsent_bytes() > 0) {
+    call_.want_drained();
+    return false;
+  }
+  const Body::Run& run = body.runs()[at.run];
+  const SliceQuery query{run.tag, run.form, at.revision,
+                         std::string_view(run.ids).substr(at.id_bytes, kSliceIdBytesMax)};
+  slice_ = slices_.ask(kSlice, query.encode(), [this](const Reply& reply) { on_slice(reply); });
+  return false;
+}
+
+// The length of the message is already sent, so the call can only be aborted.
+void Outbox::on_slice(const Reply& reply) {
+  slice_.reset();
+  Position& at = *position_;
+  const Body::Run& run = queue_->front().body->runs()[at.run];
+  const std::optional<Slice> slice = reply ? Slice::decode(*reply) : std::nullopt;
+  if (slice) {
+    at.id_bytes += slice->id_bytes;
+    at.field_bytes += slice->fields.size();
+    at.revision = slice->last_revision;
+  }
+  const bool ends_run = at.id_bytes == run.ids.size();
+  if (!slice || (ends_run ? at.field_bytes != run.bytes : at.field_bytes >= run.bytes)) {
+    status_ = grpc::Status{grpc::Code::kUnavailable};
+    queue_.reset();
+    return call_.abort(is_harmless_);
+  }
+  call_.write(slice->fields);
+  if (ends_run) at = {at.literal_bytes, at.run + 1};
+  write_queued();
+}
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,30 @@
+// Service: etcd's API on one event loop, for the calls of any transport. Create it before the loop
+// runs, and destroy it after the last call.
+#pragma once
+
+#include <memory>
+
+#include "frontend/etcd/context.h"
+#include "frontend/etcd/own_writes.h"
+#include "grpc/call.h"
+#include "net/timer.h"
+
+namespace kvorum::etcd {
+
+class Service {
+ public:
+  Service(net::EventLoop& loop, Backend& backend, const ServiceOptions& options);
+
+  // Null if it has finished the call.
+  std::shared_ptr<grpc::CallHandler> accept(grpc::Call& call);
+
+ private:
+  void tick();
+
+  Context context_;
+  OwnWrites own_writes_{context_};
+  net::Timer tick_timer_;
+  net::Timer sweep_timer_;
+};
+
+}  // namespace kvorum::etcd
