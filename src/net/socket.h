@@ -19,7 +19,8 @@ namespace kvorum::net {
 class TlsContext;
 class TlsStream;
 
-enum class TlsRole : uint8_t { kAccepts, kConnects };
+// kAcceptsHttp2 also agrees to HTTP/2 if the client offers it (ALPN), as gRPC's clients demand.
+enum class TlsRole : uint8_t { kAccepts, kAcceptsHttp2, kConnects };
 // The first common name of the subject, or the URIs among the alternative names.
 enum class CertificateField : uint8_t { kCommonName, kUri };
 

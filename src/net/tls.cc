@@ -29,6 +29,16 @@ Status require_regular_file(const std::string& path) {
   return fail("can't read {}: {}", path, error ? error.message() : "it is not a regular file");
 }
 
+// Ports share a context, so a stream with TlsRole::kAcceptsHttp2 is marked by its application data.
+int choose_http2(SSL* ssl, const unsigned char** chosen, unsigned char* chosen_bytes,
+                 const unsigned char* offers, unsigned offers_bytes, void*) {
+  static constexpr unsigned char kHttp2[] = {2, 'h', '2'};
+  if (SSL_get_app_data(ssl) == nullptr) return SSL_TLSEXT_ERR_NOACK;
+  const int result = SSL_select_next_proto(const_cast<unsigned char**>(chosen), chosen_bytes,
+                                           kHttp2, sizeof kHttp2, offers, offers_bytes);
+  return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
 void set_protocol(SSL_CTX* context, const TlsOptions& options) {
   SSL_CTX_set_min_proto_version(context, options.version_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(context, options.version_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
@@ -37,6 +47,7 @@ void set_protocol(SSL_CTX* context, const TlsOptions& options) {
   // A resumed session would skip the check of the certificate.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_alpn_select_cb(context, choose_http2, nullptr);
 }
 
 Status set_ciphers(SSL_CTX* context, const TlsOptions& options) {

@@ -85,7 +85,8 @@ TlsStream::TlsStream(const TlsContext& context, TlsRole role) : ssl_(SSL_new(con
   BIO_set_data(bio, this);
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
-  if (role == TlsRole::kAccepts) {
+  if (role != TlsRole::kConnects) {
+    if (role == TlsRole::kAcceptsHttp2) SSL_set_app_data(ssl_, this);
     SSL_set_accept_state(ssl_);
     awaits_hello_ = true;
   } else {
