@@ -19,3 +19,14 @@ kvorum_process_test(etcd.comparison_control SCRIPT comparison_test.py
   ARGUMENTS --server etcd OneNode SECONDS 25 LABELS etcd release)
 kvorum_process_test(etcd.faults_control SCRIPT faults_test.py ARGUMENTS --server etcd Faults
   SECONDS 20 LOAD 2 LABELS etcd release)
+kvorum_process_test(etcd.etcdctl SCRIPT programs_test.py ARGUMENTS Etcdctl SECONDS 15
+  LABELS etcd long)
+# Compiling clientv3 takes 25 s of CPU time.
+kvorum_process_test(etcd.recipes SCRIPT programs_test.py ARGUMENTS Recipes SECONDS 40 LOAD 2
+  LABELS etcd release)
+kvorum_process_test(etcd.programs_control SCRIPT programs_test.py ARGUMENTS --server etcd
+  SECONDS 60 LOAD 2 LABELS etcd release)
+kvorum_process_test(etcd.kubernetes SCRIPT kubernetes_test.py SECONDS 100 LOAD 2
+  LABELS etcd release)
+kvorum_process_test(etcd.kubernetes_control SCRIPT kubernetes_test.py ARGUMENTS --server etcd
+  SECONDS 100 LOAD 2 LABELS etcd release)

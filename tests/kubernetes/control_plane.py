@@ -28,6 +28,7 @@ CONTROLLERS = [
 RETRY_SOON = "--pod-max-in-unschedulable-pods-duration=5s"
 GROUPS = {
     "cronjobs": "apis/batch/v1",
+    "deployments": "apis/apps/v1",
     "statefulsets": "apis/apps/v1",
     "endpointslices": "apis/discovery.k8s.io/v1",
     "poddisruptionbudgets": "apis/policy/v1",
@@ -63,19 +64,27 @@ class ControlPlane:
         self.processes = {}
         self.connections = threading.local()
 
-    def start(self):
-        self.launch("etcd", f"--data-dir={self.folder}/etcd")
-        self.start_api_server()
+    def start(self, etcd_urls=(), api_options=(), more_controllers=()):
+        """Starts an etcd of its own, unless it gets the URLs of servers with etcd's API."""
+        if not etcd_urls:
+            self.launch("etcd", f"--data-dir={self.folder}/etcd")
+        self.start_api_server(etcd_urls or ["http://127.0.0.1:2379"], api_options)
         self.write_kubeconfig(self.kubeconfig, "default")
         common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
         self.launch(self.programs / "kube-scheduler", *common, RETRY_SOON)
         self.launch(
             self.programs / "kube-controller-manager",
             *common,
-            f"--controllers={','.join(CONTROLLERS)}",
+            f"--controllers={','.join([*CONTROLLERS, *more_controllers])}",
         )
 
+    def disconnect(self):
+        """Closes the connection of the calling thread."""
+        if getattr(self.connections, "own", None) is not None:
+            self.connections.own.close()
+
     def stop(self):
+        self.disconnect()
         for process in self.processes.values():
             process.kill()
             process.wait()
@@ -91,13 +100,13 @@ class ControlPlane:
                 log = (self.folder / f"{name}.log").read_text()[-4000:]
                 raise RuntimeError(f"{name} ended with {process.returncode}:\n{log}")
 
-    def start_api_server(self):
+    def start_api_server(self, etcd_urls, options):
         key, tokens = self.folder / "accounts.key", self.folder / "tokens.csv"
         run("openssl", "genrsa", "-out", key, "2048")
         tokens.write_text(f"{self.token},test,test,system:masters\n")
         self.launch(
             self.programs / "kube-apiserver",
-            "--etcd-servers=http://127.0.0.1:2379",
+            f"--etcd-servers={','.join(etcd_urls)}",
             "--bind-address=127.0.0.1",
             f"--secure-port={API_PORT}",
             f"--advertise-address={GATEWAY}",
@@ -110,6 +119,7 @@ class ControlPlane:
             "--service-cluster-ip-range=10.78.0.0/24",
             # No controller runs that would remove this taint from new machines.
             "--disable-admission-plugins=TaintNodesByCondition",
+            *options,
         )
 
         def ready():
@@ -153,6 +163,7 @@ class ControlPlane:
             self.connections.own.request(method, path, body and json.dumps(body), headers)
             response = self.connections.own.getresponse()
         except OSError:
+            self.disconnect()
             self.connections.own = None
             raise
         text = response.read().decode()
