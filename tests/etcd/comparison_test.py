@@ -87,7 +87,7 @@ def refuse_negative_start(method, request):
 
 def sort_leases(method, _, reply):
     if method == "LeaseLeases":
-        reply.leases.sort(key=lambda lease: lease.ID)
+        reply.leases.sort(key=lambda lease: lease.ID % 2**64)
     elif method == "LeaseTimeToLive":
         reply.keys.sort()
 
@@ -113,7 +113,8 @@ DIFFERENCES = [
         refuses=refuse_negative_start,
     ),
     Difference(
-        "Leases and their keys are sorted. etcd lists them by deadline and in random order.",
+        "Leases are sorted by their unsigned ids, and their keys by bytes. etcd lists leases by "
+        "deadline, and keys in random order.",
         corrects=sort_leases,
     ),
     Difference(
