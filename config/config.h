@@ -166,6 +166,7 @@ struct Config {
     uint32_t max_connections = 10'000;
     uint64_t auto_compaction_s = 86'400;  // 0: never
     uint64_t progress_interval_ms = 5000;
+    uint32_t database = 0;  // 0: none
   } etcd;
 
   struct Node {

@@ -20,6 +20,9 @@ void add_etcd(Rows& rows) {
       "with etcd.port applies. With 0, this member leaves compaction to the clients.");
   add("etcd.progress_interval_ms", number(FIELD(etcd.progress_interval_ms), 100, 3'600'000),
       "Interval of the progress notifications for idle watches that ask for them.");
+  add("etcd.database", number(FIELD(etcd.database), 0, 65535),
+      "Number of the database in which this node shows etcd's keys to Redis clients, read-only. "
+      "It must be server.databases or higher. With 0, Redis clients cannot see these keys.");
 }
 
 }  // namespace kvorum::config

@@ -327,8 +327,8 @@ services:
   # are left out.
   #instances: auto
 
-  # Milliseconds that services get to renew their registrations after the cluster was unavailable. 0
-  # lets registrations expire like other keys.
+  # Milliseconds that services get to renew their registrations after the cluster was unavailable.
+  # It also applies to etcd's leases. 0 lets both expire like other keys.
   #grace_ms: 10000
 
   # Networks to which HTTP and TCP health checks may connect, such as 10.0.0.0/8. If the list is
@@ -381,6 +381,31 @@ consul:
   # Whether all callers of the Consul port register on the node consul.node_name. Otherwise each
   # machine gets its own node in the catalog. Turn it on behind a proxy.
   #shared_agent: false
+
+etcd:
+  # Port for etcd's API, usually 2379. 0 disables it.
+  #port: 0
+
+  # Addresses of the etcd port, in the format of server.bind.
+  #bind: ["127.0.0.1", "-::1"]
+
+  # URLs of this member's etcd port, which clients get from MemberList. If the list is empty, the
+  # URL follows from etcd.bind and from the address that the member announces.
+  #advertise_urls: []
+
+  # Maximum number of simultaneous connections to the etcd port.
+  #max_connections: 10000
+
+  # Age in seconds after which old revisions are compacted. The lowest value among the members with
+  # etcd.port applies. With 0, this member leaves compaction to the clients.
+  #auto_compaction_s: 86400
+
+  # Interval of the progress notifications for idle watches that ask for them.
+  #progress_interval_ms: 5000
+
+  # Number of the database in which this node shows etcd's keys to Redis clients, read-only. It must
+  # be server.databases or higher. With 0, Redis clients cannot see these keys.
+  #database: 0
 
 node:
   # Folder for the log and the data. Created if missing. Only one node can use it at a time.

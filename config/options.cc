@@ -556,6 +556,9 @@ std::vector<std::string> validate(const Config& config) {
             "cache.databases lists database {}, but server.databases allows only 0 to {}",
             own.database, server.databases - 1);
   }
+  require(config.etcd.database == 0 || config.etcd.database >= server.databases,
+          "etcd.database must not be a database for Redis' keys: choose {} or higher",
+          server.databases);
   check_tls(config, errors);
   check_ignored_protection(config, errors);
   check_audit(config, errors);

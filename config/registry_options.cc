@@ -15,7 +15,7 @@ void add_services(Rows& rows) {
       "web/config/database are left out.");
   add("services.grace_ms", number(FIELD(services.grace_ms), 0, 3'600'000),
       "Milliseconds that services get to renew their registrations after the cluster was "
-      "unavailable. 0 lets registrations expire like other keys.");
+      "unavailable. It also applies to etcd's leases. 0 lets both expire like other keys.");
   add("services.check_networks", list(FIELD(services.check_networks)),
       "Networks to which HTTP and TCP health checks may connect, such as 10.0.0.0/8. If the list "
       "is empty, these checks do not run.");

@@ -18,6 +18,15 @@ inline bool is_database(const Config& config, int64_t number) {
   return number >= 0 && number < int64_t{config.server.databases};
 }
 
+// Whether Redis clients see etcd's keys in this database.
+inline bool shows_etcd(const Config& config, int64_t number) {
+  return number != 0 && number == int64_t{config.etcd.database};
+}
+
+inline bool is_selectable(const Config& config, int64_t number) {
+  return is_database(config, number) || shows_etcd(config, number);
+}
+
 inline command::ArgumentLimits argument_limits(const Config& config, FeatureLevel level) {
   return {config.storage.max_key_bytes, config.storage.max_value_bytes, level};
 }

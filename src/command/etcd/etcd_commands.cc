@@ -5,6 +5,7 @@
 
 #include "base/parse_number.h"
 #include "command/etcd/handlers.h"
+#include "command/etcd/redis_view.h"
 #include "command/executable.h"
 #include "state/mvcc/compaction.h"
 
@@ -95,10 +96,11 @@ void read_summary(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
 
 // Their arguments may be secrets, so nothing shows them to Redis clients.
 template <class Handler>
-constexpr CommandSpec etcd_row(std::string_view name, Handler handler, uint32_t flags = 0) {
+constexpr CommandSpec etcd_row(std::string_view name, Handler handler, uint32_t flags = 0,
+                               int arity = 2) {
   flags |= std::is_same_v<Handler, Write> ? kFlagWrite : kFlagReadOnly;
   return {.name = name,
-          .arity = 2,
+          .arity = arity,
           .flags = flags | kFlagEtcd | kFlagNoScript | kFlagSkipMonitor | kFlagNoSlowlog,
           .group = "etcd",
           .handler = handler,
@@ -125,6 +127,7 @@ const CommandSpec kEtcdRows[] = {
     etcd_row(etcd::kSummary, Read{read_summary}),
     etcd_row(etcd::kSlice, Read{read_query<etcd::SliceQuery, read_slice>}),
     etcd_row(etcd::kChanges, Read{read_query<etcd::ChangesQuery, read_changes>}),
+    etcd_row(kRedisView, Read{read_view}, 0, -2),
 };
 
 }  // namespace

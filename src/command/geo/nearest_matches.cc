@@ -20,7 +20,7 @@ std::vector<GeoMatch> NearestMatches::take() {
 void NearestMatches::drop_distant() {
   std::vector<double> estimates(matches_.size());
   std::ranges::transform(matches_, estimates.begin(), &GeoMatch::distance);
-  const auto last_wanted = estimates.begin() + static_cast<ptrdiff_t>(wanted_ - 1);
+  const auto last_wanted = estimates.begin() + static_cast<std::ptrdiff_t>(wanted_ - 1);
   std::ranges::nth_element(estimates, last_wanted);
   const double limit = *last_wanted * (1 + 4 * kEstimateMargin);
   if (limit < kEarthRadius / 2) {

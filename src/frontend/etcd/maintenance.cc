@@ -25,6 +25,7 @@ std::vector<AlarmRequest::Type> alarms_of(const Backend::Health& health) {
 std::string status_fields(const Header& own, const Backend::Health& health,
                           const Summary& summary) {
   namespace tag = field::status;
+  // Tools divide by it.
   const auto bytes = static_cast<int64_t>(std::max<uint64_t>(summary.bytes, 1));
   std::string out;
   grpc::MessageWriter fields(out);

@@ -47,7 +47,7 @@ std::string advertised_host(const Config::Etcd& options, const std::string& anno
   std::string loopback;
   for (std::string host : options.bind) {
     if (host.starts_with('-')) host.erase(0, 1);
-    if (host == "0.0.0.0" || host == "::" || host == "*") return announced;
+    if (host == "0.0.0.0" || host == "::" || host == "*" || host == "::*") return announced;
     if (!net::is_loopback_host(host)) return host;
     if (loopback.empty()) loopback = host;
   }

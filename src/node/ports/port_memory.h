@@ -1,4 +1,4 @@
-// PortMemory: the part that the HTTP, Consul or DNS ports of one event loop have in
+// PortMemory: the part that the HTTP, Consul, DNS or etcd ports of one event loop have in
 // server.max_pending_bytes: what their connections hold, and the replies that they are building.
 // Create it before the loop runs, and destroy it when no thread of the node reports memory any
 // more.

@@ -67,7 +67,7 @@ void auth(ClientContext& client, Args args) {
 void select(ClientContext& client, Args args) {
   const std::optional<int32_t> index = command::parse_int(args[1], client.reply());
   if (!index) return;
-  if (!is_database(client.config(), *index))
+  if (!is_selectable(client.config(), *index))
     return client.reply().error(command::errors::kNoDatabase);
   client.session().database = static_cast<uint32_t>(*index);
   client.reply().ok();

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "command/etcd/redis_view.h"
 #include "replica/members/feature_levels.h"
 #include "server/client/dispatch/transaction_reads.h"
 #include "server/client/introspection/monitors.h"
@@ -102,6 +103,11 @@ bool needs_intact_store(const CommandSpec& spec, storage::Store& store) {
          spec.role == Role::kTakeover || spec.role == Role::kArchive;
 }
 
+const CommandSpec* row_for(const PortPolicy& port, const NodeServices& node, command::Args args) {
+  if (port.relays_etcd) return node.table.find(args);
+  return port.serves_data() ? find_row(node, args) : port.own_commands->find(args);
+}
+
 }  // namespace
 
 // XREAD and others read a stream, or the history of changes if its name begins with `__watch__:`.
@@ -118,15 +124,6 @@ const CommandSpec* find_row(const NodeServices& node, command::Args args) {
   return reads_history ? of_history : spec;
 }
 
-namespace {
-
-const CommandSpec* row_for(const PortPolicy& port, const NodeServices& node, command::Args args) {
-  if (port.relays_etcd) return node.table.find(args);
-  return port.serves_data() ? find_row(node, args) : port.own_commands->find(args);
-}
-
-}  // namespace
-
 Verdict Dispatcher::run(Session& session, command::Args args) {
   const bool serves_data = session.port->serves_data();
   if (renamed_.any() && serves_data && !session.port->prepares && !renamed_.translate(args)) {
@@ -142,7 +139,12 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (!session.requests.empty() && needs_empty_queue(session, call)) return Verdict::kWait;
   if (const auto held = hold_watch(session, call)) return *held;
   if (const auto held = gate_.admit(session, call)) return *held;
-  call.args = qualified_.set(*call.spec, args, database_of(session));
+  const uint32_t database = database_of(session);
+  if (shows_etcd(node_.settings.started(), database) && !redirect_to_etcd(session, call)) {
+    session.watched.refused |= call.is(Role::kWatch);
+    return answers_.refuse(session, call, command::mvcc::kNotInView);
+  }
+  call.args = qualified_.set(*call.spec, call.args, database);
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
   if (const auto held = gate_.pace_login(session, {call.spec, args})) return *held;
   if (is_write(*call.spec) && !is_blocking(*call.spec, args)) {
@@ -227,6 +229,19 @@ std::optional<Verdict> Dispatcher::hold_watch(Session& session, const Call& call
   session.deadlines.note_progress();
   if (node_.state.loading.active()) return admission_.until_end_of_replay(session);
   return gate_.await_users(session, call);
+}
+
+// False: the command concerns keys, and the view of etcd's keys cannot serve it.
+bool Dispatcher::redirect_to_etcd(const Session& session, Call& call) {
+  if (is_local(*call.spec)) {
+    return !reads_store(*call.spec) && !call.is(Role::kWatch) &&
+           !subscribes_to(is_watch_channel, session, call);
+  }
+  if (!command::mvcc::is_in_view(*call.spec) || session.tracking != nullptr) return false;
+  redirected_.assign(1, command::mvcc::kRedisView);
+  redirected_.insert(redirected_.end(), call.args.begin(), call.args.end());
+  call = {node_.table.find(redirected_), redirected_};
+  return true;
 }
 
 bool Dispatcher::paused(const Session& session, const Call& call) const {

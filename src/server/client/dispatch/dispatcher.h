@@ -51,6 +51,7 @@ class Dispatcher {
   std::string refusal(const Session& session, const Call& call) const;
   bool waits_without_deadline(const Session& session, const Call& call) const;
   std::optional<Verdict> hold_watch(Session& session, const Call& call);
+  bool redirect_to_etcd(const Session& session, Call& call);
   bool paused(const Session& session, const Call& call) const;
   bool pauses_as_write(const Call& call) const;
   Verdict wait_while_paused(Session& session, const Call& call);
@@ -71,6 +72,7 @@ class Dispatcher {
   const Routes to_;
   RenamedCommands renamed_;
   command::QualifiedCommand qualified_;
+  std::vector<std::string_view> redirected_;  // the arguments of the current command
 };
 
 }  // namespace kvorum::server

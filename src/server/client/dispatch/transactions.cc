@@ -138,7 +138,7 @@ std::string Transactions::add_to_queue(Session& session, const Call& call, bool 
   }
   if (call.is(command::Role::kSelect)) {
     const std::optional<int64_t> selected = command::parse_integer(call.args[1]);
-    if (is_database(context_.config(), selected.value_or(-1)))
+    if (is_selectable(context_.config(), selected.value_or(-1)))
       transaction.database = static_cast<uint32_t>(*selected);
   }
   transaction.bytes += bytes;

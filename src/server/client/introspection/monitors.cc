@@ -36,7 +36,7 @@ uint32_t Monitors::show_queued(const Session& session, uint32_t database,
     const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
     if (queued.spec->role == command::Role::kSelect) {
       const int64_t number = command::parse_integer(args[1]).value_or(-1);
-      if (is_database(loop_.config(), number)) database = static_cast<uint32_t>(number);
+      if (is_selectable(loop_.config(), number)) database = static_cast<uint32_t>(number);
     }
     show(session, database, *queued.spec, args);
   }

@@ -315,7 +315,8 @@ void Users::confirm(Session& session) {
   if (session.login.certificate_pending) try_certificate(session);
   if (settles) {
     session.login.provisional = false;
-    session.login.authenticated |= session.account->is_open();
+    // A link of the etcd port also carries the calls of clients that connect later.
+    session.login.authenticated |= session.account->is_open() && !session.port->relays_etcd;
   }
   session.login.let_in |= !session.login.provisional && session.account->is_open();
 }
