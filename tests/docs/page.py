@@ -36,7 +36,7 @@ from tests.clients import harness
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK_SECONDS = 60
-SHOWN_PORTS = [6379, 6380, *range(7001, 7007), 8500, 8600, *range(9001, 9004), 9379]
+SHOWN_PORTS = [6379, 6380, *range(7001, 7007), 8500, 8600, *range(9001, 9004), 9379, 2379]
 PR_SET_CHILD_SUBREAPER = 36
 NODE_MODULES = os.environ.get("KVORUM_NODE_MODULES", str(ROOT / "build/clients/node_modules"))
 PROGRAMS = {"python": [sys.executable, "-"], "js": ["node", "-"]}
@@ -165,6 +165,14 @@ class Page:
             real = shutil.which(name)
             client.write_text(f'#!/bin/sh\nexec {real} -p {self.first_port} "$@"\n')
             client.chmod(0o755)
+        if real := shutil.which("etcdctl"):
+            # It refuses a flag that its environment also has.
+            endpoint = f'${{ETCDCTL_ENDPOINTS:=127.0.0.1:{self.typed("2379")}}}'
+            (programs / "etcdctl").write_text(
+                f'#!/bin/sh\ncase "$*" in *--endpoints*) ;;\n'
+                f'*) export ETCDCTL_ENDPOINTS="{endpoint}" ;; esac\nexec {real} "$@"\n'
+            )
+            (programs / "etcdctl").chmod(0o755)
         self.environment = {
             **os.environ,
             "HOME": str(self.folder / "home"),
