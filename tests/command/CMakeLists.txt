@@ -1,4 +1,4 @@
-add_library(command_testing STATIC command_fixture.cc memory_store.cc random_commands.cc)
+add_library(command_testing STATIC command_fixture.cc etcd_fixture.cc memory_store.cc random_commands.cc)
 target_link_libraries(command_testing PUBLIC kvorum_options kvorum_script GTest::gtest)
 kvorum_compile_as(command_testing usual)
 # Commands have no threads, so there is nothing to test here. Other tests use the library.

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/feature_level.h"
 #include "command/acl/stored_users.h"
+#include "command/etcd/etcd_commands.h"
 #include "command/executable.h"
 #include "command/families.h"
 #include "command/qualified_command.h"
@@ -30,6 +31,7 @@ const CommandTable& test_table() {
     add_families(*made);
     script::add_script_commands(*made);
     made->add(acl::stored_user_commands());
+    made->add(etcd_commands());
     made->add(cache_commands());
     made->add(settings_commands());
     return made;

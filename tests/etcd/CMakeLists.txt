@@ -11,6 +11,7 @@ kvorum_process_test(etcd.faults SCRIPT faults_test.py
 kvorum_process_test(etcd.more_faults SCRIPT faults_test.py
   ARGUMENTS BesideRedis AbandonedLease.test_it_expires_while_leaders_are_killed
   SECONDS 30 LOAD 2 LABELS etcd release)
+kvorum_process_test(etcd.port SCRIPT port_test.py SECONDS 12 LABELS etcd IN_CI_WITH address thread)
 if(KVORUM_SANITIZE)
   return()
 endif()
@@ -30,3 +31,4 @@ kvorum_process_test(etcd.kubernetes SCRIPT kubernetes_test.py SECONDS 100 LOAD 2
   LABELS etcd release)
 kvorum_process_test(etcd.kubernetes_control SCRIPT kubernetes_test.py ARGUMENTS --server etcd
   SECONDS 100 LOAD 2 LABELS etcd release)
+kvorum_process_test(etcd.sizes SCRIPT sizes_test.py SECONDS 15 LABELS etcd long)
