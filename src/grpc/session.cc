@@ -102,7 +102,7 @@ struct Session::Callbacks {
                        [&](Stream& stream) { stream.on_data(native_text(bytes, size)); });
   }
 
-  static int frame_received(nghttp2_session*, const nghttp2_frame* frame, void* session) {
+  static int frame_received(nghttp2_session* native, const nghttp2_frame* frame, void* session) {
     if (frame->hd.type == NGHTTP2_SETTINGS) self(session).greeted_ = true;
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
         self(session).announced_) {
@@ -112,6 +112,11 @@ struct Session::Callbacks {
       if (has_wanted_headers(session, *frame)) stream.on_headers_end();
       if (ends_stream(*frame)) {
         stream.peer_has_ended_ = true;
+        // The server ignores the rest of the request, and need not close the stream.
+        if (!self(session).accept_ &&
+            nghttp2_session_get_stream_local_close(native, stream.id_) == 0) {
+          self(session).reset(stream, Reset::kCancelled);
+        }
         stream.on_data_end();
       } else if (frame->hd.type == NGHTTP2_DATA) {
         stream.on_window_used();
