@@ -21,11 +21,9 @@ else()
 endif()
 
 # The load generators of the scenarios. They speak the protocols of Redis and etcd.
-pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
-add_library(load_common OBJECT load/grpc_connection.cc load/load_sockets.cc)
-target_include_directories(load_common SYSTEM PUBLIC ${PROTOZERO_INCLUDE_DIR})
-target_link_libraries(load_common PUBLIC kvorum_options kvorum_base kvorum_resp PkgConfig::NGHTTP2)
+add_library(load_common OBJECT load/load_sockets.cc)
+target_link_libraries(load_common PUBLIC kvorum_options kvorum_base kvorum_resp kvorum_grpc
+  kvorum_protobuf)
 
 kvorum_benchmark(load SOURCES load/load.cc load/load_etcd.cc load/load_redis.cc DEPENDS load_common)
 kvorum_benchmark(command_load

@@ -2,12 +2,11 @@
 //   PutRequest      key = 1, value = 2
 //   RangeRequest    key = 1, serializable = 7
 //   RangeResponse   kvs = 2, each of them a KeyValue: value = 5
-#include <deque>
-#include <protozero/pbf_reader.hpp>
-#include <protozero/pbf_writer.hpp>
+#include <memory>
+#include <vector>
 
 #include "base/check.h"
-#include "benchmarks/load/grpc_connection.h"
+#include "benchmarks/load/etcd_client.h"
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/load_target.h"
 
@@ -17,7 +16,7 @@ namespace {
 constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
 constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
 
-class EtcdTarget : public Target, private GrpcConnection::Listener {
+class EtcdTarget : public Target {
  public:
   explicit EtcdTarget(const TargetOptions& options)
       : value_bytes_(options.value_bytes),
@@ -28,24 +27,20 @@ class EtcdTarget : public Target, private GrpcConnection::Listener {
       die("etcd's reads are linearizable or serializable");
     }
     for (size_t i = 0; i < options.connections; ++i) {
-      connections_.emplace_back(static_cast<GrpcConnection::Listener&>(*this), i);
+      connections_.push_back(new_etcd_client(*this, i));
       flush(i);
     }
   }
 
   void put(size_t connection, std::string_view key, std::string_view value) override {
     request_.clear();
-    protozero::pbf_writer request(request_);
-    request.add_bytes(1, key.data(), key.size());
-    request.add_bytes(2, value.data(), value.size());
+    grpc::MessageWriter(request_).bytes(1, key).bytes(2, value);
     send(connection, kPut, Operation::kPut);
   }
 
   void get(size_t connection, std::string_view key) override {
     request_.clear();
-    protozero::pbf_writer request(request_);
-    request.add_bytes(1, key.data(), key.size());
-    if (serializable_) request.add_bool(7, true);
+    grpc::MessageWriter(request_).bytes(1, key).flag(7, serializable_);
     send(connection, kRange, Operation::kGet);
   }
 
@@ -53,40 +48,37 @@ class EtcdTarget : public Target, private GrpcConnection::Listener {
     answers_ = &answers;
     for (const size_t connection : sockets_.wait()) {
       const size_t before = answers.size();
-      connections_[connection].receive(sockets_.receive(connection));
+      require_grpc(connections_[connection]->receive(sockets_.receive(connection)));
       // After an answer what is to be sent goes with the next request.
       if (answers.size() == before) flush(connection);
     }
   }
 
+  void on_message(size_t connection, uint64_t operation, std::string_view message) {
+    if (operation != static_cast<uint64_t>(Operation::kGet)) return;
+    const std::string_view pair = field_of(message, 2).bytes;
+    found_[connection] = !pair.empty() && field_of(pair, 5).bytes.size() == value_bytes_;
+  }
+
+  void on_end(size_t connection, uint64_t operation, const grpc::Status& status) {
+    answers_->push_back({connection, good(connection, operation, status)});
+  }
+
  private:
   void send(size_t connection, std::string_view path, Operation operation) {
     found_[connection] = false;
-    connections_[connection].call(path, request_, static_cast<uint64_t>(operation),
-                                  GrpcConnection::Request::kWhole);
+    require_grpc(connections_[connection]->call(path, request_, static_cast<uint64_t>(operation)));
     flush(connection);
   }
 
   void flush(size_t connection) {
     output_.clear();
-    connections_[connection].take_output(output_);
+    connections_[connection]->take_output(output_);
     if (!output_.empty()) sockets_.send(connection, output_);
   }
 
-  void on_message(size_t connection, uint64_t operation, std::string_view message) override {
-    if (operation != static_cast<uint64_t>(Operation::kGet)) return;
-    protozero::pbf_reader response(message.data(), message.size());
-    if (!response.next(2)) return;
-    protozero::pbf_reader pair = response.get_message();
-    found_[connection] = pair.next(5) && pair.get_view().size() == value_bytes_;
-  }
-
-  void on_end(size_t connection, uint64_t operation, std::string_view error) override {
-    answers_->push_back({connection, good(connection, operation, error)});
-  }
-
-  bool good(size_t connection, uint64_t operation, std::string_view error) {
-    if (!error.empty()) return bad(error);
+  bool good(size_t connection, uint64_t operation, const grpc::Status& status) {
+    if (!status.ok()) return bad(status.message);
     if (operation == static_cast<uint64_t>(Operation::kPut)) return true;
     return found_[connection] || bad("no value of the right size");
   }
@@ -94,7 +86,7 @@ class EtcdTarget : public Target, private GrpcConnection::Listener {
   const size_t value_bytes_;
   const bool serializable_;
   Sockets sockets_;
-  std::deque<GrpcConnection> connections_;
+  std::vector<std::unique_ptr<grpc::Client>> connections_;
   std::vector<bool> found_;  // by connection: its read's answer was what it has to be
   std::vector<Answer>* answers_ = nullptr;
   std::string request_;

@@ -9,13 +9,11 @@
 //   RangeResponse        header = 1, kvs = 2
 //   ResponseHeader       revision = 3
 #include <memory>
-#include <protozero/pbf_reader.hpp>
-#include <protozero/pbf_writer.hpp>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
-#include "benchmarks/load/grpc_connection.h"
+#include "benchmarks/load/etcd_client.h"
 #include "benchmarks/load/load_sockets.h"
 #include "benchmarks/load/watch_load_target.h"
 
@@ -32,17 +30,17 @@ constexpr uint64_t kRangeTag = 1;
 // The fields that RangeRequest and WatchCreateRequest share.
 std::string encode_range(std::string_view key, bool prefix) {
   std::string message;
-  protozero::pbf_writer range(message);
-  range.add_bytes(1, key.data(), key.size());
+  grpc::MessageWriter range(message);
+  range.bytes(1, key);
   if (prefix) {
     std::string end(key);  // the first key that does not begin so; keys end with ASCII here
     ++end.back();
-    range.add_bytes(2, end);
+    range.bytes(2, end);
   }
   return message;
 }
 
-class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
+class EtcdWatchTarget : public WatchTarget {
  public:
   EtcdWatchTarget(const WatchTargetOptions& options, WatchListener& listener)
       : listener_(listener),
@@ -51,7 +49,7 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
         unsent_(options.watchers + options.writers),
         states_(options.watchers) {
     for (size_t i = 0; i < unsent_.size(); ++i) {
-      connections_.push_back(new_connection(i));
+      connections_.push_back(new_etcd_client(*this, i));
       send_output(i);
     }
   }
@@ -76,11 +74,9 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
 
   void put(size_t writer, std::string_view key, std::string_view value, uint32_t tag) override {
     request_.clear();
-    protozero::pbf_writer request(request_);
-    request.add_bytes(1, key.data(), key.size());
-    request.add_bytes(2, value.data(), value.size());
+    grpc::MessageWriter(request_).bytes(1, key).bytes(2, value);
     const size_t connection = watchers_ + writer;
-    connections_[connection]->call(kPut, request_, tag, GrpcConnection::Request::kWhole);
+    require_grpc(connections_[connection]->call(kPut, request_, tag));
     unsent_[connection] = true;
   }
 
@@ -98,7 +94,7 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
         continue;
       }
       received_at_ = Clock::now();
-      connections_[connection]->receive(*input);
+      require_grpc(connections_[connection]->receive(*input));
       if (std::exchange(range_ended_, false)) continue_state(connection);
       send_output(connection);
     }
@@ -107,6 +103,27 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
   // Every call is executed by a goroutine of its own.
   bool keeps_order() const override { return false; }
 
+  void on_message(size_t connection, uint64_t tag, std::string_view message) {
+    if (connection >= watchers_) return;  // a PutResponse
+    if (tag == kRangeTag) return on_range(connection, message);
+    read_fields(message, [&](const grpc::Field& field) {
+      if (field.tag == 3 && field.number != 0) on_created(connection);
+      if (field.tag == 4 && field.number != 0) die("etcd canceled a watch");
+      if (field.tag == 11) on_pair(connection, field_of(field.bytes, 2).bytes);
+    });
+  }
+
+  void on_end(size_t connection, uint64_t tag, const grpc::Status& status) {
+    if (connection < watchers_) {
+      if (tag == kWatchTag) die("etcd ended a watch: {}", status.message);
+      range_ended_ = true;
+    } else if (status.ok()) {
+      listener_.on_written(static_cast<uint32_t>(tag));
+    } else {
+      listener_.on_refused(static_cast<uint32_t>(tag), status.message);
+    }
+  }
+
  private:
   // A watcher that reads a range, and then watches it from the revision of the read.
   struct State {
@@ -114,23 +131,20 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
     uint64_t revision = 0;  // 0: not read yet
   };
 
-  std::unique_ptr<GrpcConnection> new_connection(size_t number) {
-    return std::make_unique<GrpcConnection>(static_cast<GrpcConnection::Listener&>(*this), number);
-  }
-
   // `start_revision` 0 means from now on.
   void call_watch(size_t watcher, std::string create, uint64_t start_revision) {
-    if (start_revision != 0) protozero::pbf_writer{create}.add_uint64(3, start_revision);
+    grpc::MessageWriter(create).number(3, static_cast<int64_t>(start_revision));
     request_.clear();
-    protozero::pbf_writer{request_}.add_message(1, create);
-    connections_[watcher]->call(kWatch, request_, kWatchTag, GrpcConnection::Request::kOpen);
+    grpc::MessageWriter(request_).nested(1, create);
+    require_grpc(
+        connections_[watcher]->call(kWatch, request_, kWatchTag, grpc::Client::Request::kOpen));
   }
 
   // A read that failed is repeated, as etcd's own client does after a timeout.
   void continue_state(size_t watcher) {
     const State& state = states_[watcher];
     if (state.revision != 0) return call_watch(watcher, state.range, state.revision + 1);
-    connections_[watcher]->call(kRange, state.range, kRangeTag, GrpcConnection::Request::kWhole);
+    require_grpc(connections_[watcher]->call(kRange, state.range, kRangeTag));
   }
 
   const std::string& take_output(size_t connection) {
@@ -147,39 +161,19 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
 
   void on_closed(size_t connection) {
     if (connection >= watchers_) die("etcd closed the connection of a writer");
-    connections_[connection] = new_connection(connection);
+    connections_[connection] = new_etcd_client(*this, connection);
     states_[connection] = {};
     listener_.on_disconnected(connection);
   }
 
-  void on_message(size_t connection, uint64_t tag, std::string_view message) override {
-    if (connection >= watchers_) return;  // a PutResponse
-    if (tag == kRangeTag) return on_range(connection, message);
-    for (protozero::pbf_reader response(message.data(), message.size()); response.next();) {
-      if (response.tag() == 3) {
-        if (response.get_bool()) on_created(connection);
-      } else if (response.tag() == 4) {
-        if (response.get_bool()) die("etcd canceled a watch");
-      } else if (response.tag() == 11) {
-        on_event(connection, response.get_message());
-      } else {
-        response.skip();
-      }
-    }
-  }
-
   void on_range(size_t watcher, std::string_view message) {
     listener_.on_reset(watcher);
-    for (protozero::pbf_reader response(message.data(), message.size()); response.next();) {
-      if (response.tag() == 1) {
-        protozero::pbf_reader header = response.get_message();
-        if (header.next(3)) states_[watcher].revision = header.get_uint64();
-      } else if (response.tag() == 2) {
-        on_pair(watcher, response.get_message());
-      } else {
-        response.skip();
+    read_fields(message, [&](const grpc::Field& field) {
+      if (field.tag == 1) {
+        states_[watcher].revision = static_cast<uint64_t>(field_of(field.bytes, 3).number);
       }
-    }
+      if (field.tag == 2) on_pair(watcher, field.bytes);
+    });
   }
 
   void on_created(size_t watcher) {
@@ -187,40 +181,20 @@ class EtcdWatchTarget : public WatchTarget, private GrpcConnection::Listener {
     if (states_[watcher].revision != 0) listener_.on_synced(watcher);
   }
 
-  void on_event(size_t watcher, protozero::pbf_reader event) {
-    on_pair(watcher, event.next(2) ? event.get_message() : protozero::pbf_reader());
-  }
-
-  void on_pair(size_t watcher, protozero::pbf_reader pair) {
+  void on_pair(size_t watcher, std::string_view pair) {
     ChangeId id;
-    protozero::data_view value;
-    while (pair.next()) {
-      if (pair.tag() == 3) {
-        id.revision = pair.get_uint64();
-      } else if (pair.tag() == 5) {
-        value = pair.get_view();
-      } else {
-        pair.skip();
-      }
-    }
-    listener_.on_change(watcher, id, {value.data(), value.size()}, received_at_);
-  }
-
-  void on_end(size_t connection, uint64_t tag, std::string_view error) override {
-    if (connection < watchers_) {
-      if (tag == kWatchTag) die("etcd ended a watch: {}", error);
-      range_ended_ = true;
-    } else if (error.empty()) {
-      listener_.on_written(static_cast<uint32_t>(tag));
-    } else {
-      listener_.on_refused(static_cast<uint32_t>(tag), error);
-    }
+    std::string_view value;
+    read_fields(pair, [&](const grpc::Field& field) {
+      if (field.tag == 3) id.revision = static_cast<uint64_t>(field.number);
+      if (field.tag == 5) value = field.bytes;
+    });
+    listener_.on_change(watcher, id, value, received_at_);
   }
 
   WatchListener& listener_;
   const size_t watchers_;  // connections below are watchers, the others writers
   Sockets sockets_;
-  std::vector<std::unique_ptr<GrpcConnection>> connections_;
+  std::vector<std::unique_ptr<grpc::Client>> connections_;
   std::vector<bool> unsent_;   // by connection: calls were begun and wait for flush()
   std::vector<State> states_;  // by watcher
   bool range_ended_ = false;   // on the connection that is being read

@@ -1,53 +1,34 @@
 #include "checks/grpc_health.h"
 
-#include <protozero/pbf_reader.hpp>
-#include <protozero/pbf_writer.hpp>
-
-#include "base/bytes.h"
+#include "grpc/message_view.h"
+#include "grpc/protobuf.h"
+#include "grpc/wire.h"
 
 namespace kvorum::checks {
 
 namespace {
 
-constexpr size_t kGrpcPrefixBytes = 5;
 constexpr unsigned kGrpcNotFound = 5;
 constexpr unsigned kGrpcUnimplemented = 12;
 constexpr int32_t kServing = 1;
 constexpr std::string_view kServingNames[] = {"UNKNOWN", "SERVING", "NOT_SERVING",
                                               "SERVICE_UNKNOWN"};
 
-std::string grpc_prefix(size_t message_bytes) {
-  std::string prefix(kGrpcPrefixBytes, '\0');
-  put_u32_be(&prefix[1], static_cast<uint32_t>(message_bytes));
-  return prefix;
-}
-
 std::optional<int32_t> serving_status(std::string_view body) {
-  if (body.size() < kGrpcPrefixBytes) return std::nullopt;
-  const std::string_view message = body.substr(kGrpcPrefixBytes);
-  if (!body.starts_with(grpc_prefix(message.size()))) return std::nullopt;
-  int32_t status = 0;
-  try {
-    for (protozero::pbf_reader reader(message.data(), message.size()); reader.next();) {
-      if (reader.tag() == 1 && reader.wire_type() == protozero::pbf_wire_type::varint) {
-        status = reader.get_enum();
-      } else {
-        reader.skip();
-      }
-    }
-  } catch (const protozero::exception&) {
-    return std::nullopt;
-  }
-  return status;
+  if (body.size() < grpc::Prefix::kBytes) return std::nullopt;
+  const std::string_view message = body.substr(grpc::Prefix::kBytes);
+  if (!body.starts_with(grpc::encode_prefix(message.size()))) return std::nullopt;
+  const auto response = grpc::MessageView::parse(message);
+  if (!response) return std::nullopt;
+  return static_cast<int32_t>(response->number(1));
 }
 
 }  // namespace
 
 std::string grpc_health_request(std::string_view service) {
   std::string message;
-  if (!service.empty())
-    protozero::pbf_writer(message).add_string(1, service.data(), service.size());
-  return grpc_prefix(message.size()) + message;
+  grpc::MessageWriter(message).bytes(1, service);
+  return grpc::encode_prefix(message.size()) + message;
 }
 
 Status judge_grpc_health(std::optional<unsigned> code, std::string_view body) {

@@ -3,8 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,21 +12,20 @@
 #include "base/result.h"
 #include "cli/deadline.h"
 #include "client/transport.h"
-
-struct nghttp2_session;
+#include "grpc/client.h"
 
 namespace kvorum::import::etcd {
 
 class Channel {
  public:
-  using CallId = int32_t;
+  using CallId = uint64_t;
   enum class Kind : uint8_t { kUnary, kStreaming };
 
-  Channel();
-  ~Channel();
+  Channel() = default;
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
+  // This must come first.
   Status connect(const net::Address& address, const client::Tls& tls, cli::Deadline deadline);
   // Waits for the settings with which a member begins.
   Status await_greeting(cli::Deadline deadline);
@@ -40,26 +39,21 @@ class Channel {
   Result<std::optional<std::string>> receive(CallId id, cli::Deadline deadline);
 
  private:
-  struct Callbacks;
   struct Call {
     Kind kind = Kind::kUnary;
-    std::string output;
-    std::string input;
-    std::string error;
-    size_t unacknowledged_bytes = 0;
-    bool ended = false;
+    grpc::Client::CallId stream = 0;
+    std::deque<std::string> responses;
+    std::optional<std::string> end;  // why no more responses will come
   };
 
   // Sends what is queued, and reads once. False if nothing arrives before the deadline.
   Result<bool> exchange(cli::Deadline deadline);
 
   client::Transport transport_;
-  nghttp2_session* session_ = nullptr;
-  std::string scheme_;
-  std::string authority_;
+  std::optional<grpc::Client> client_;
   std::string token_;
   std::map<CallId, Call> calls_;
-  bool out_of_memory_ = false;  // an exception must not pass through nghttp2
+  CallId last_id_ = 0;
 };
 
 }  // namespace kvorum::import::etcd

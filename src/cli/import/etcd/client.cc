@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <thread>
 
-#include "cli/import/etcd/protobuf.h"
+#include "grpc/message_view.h"
+#include "grpc/protobuf.h"
 
 namespace kvorum::import::etcd {
 
@@ -74,10 +75,11 @@ Status Client::try_login(const client::Login& login, cli::Deadline deadline) {
   Status connected = channel_->connect(members_[current_], login.tls, deadline);
   if (!connected) return connected;
   if (login.user.empty()) return login.needs_reply ? channel_->await_greeting(deadline) : ok();
-  const auto responses = exchange(
-      "Auth/Authenticate", {encode_message({{1, login.user}, {2, login.password}})}, deadline);
+  std::string request;
+  grpc::MessageWriter(request).bytes(1, login.user).bytes(2, login.password);
+  const auto responses = exchange("Auth/Authenticate", {request}, deadline);
   if (!responses) return tl::unexpected(responses.error());
-  const auto response = Message::parse(responses->front());
+  const auto response = grpc::MessageView::parse(responses->front());
   if (!response) return tl::unexpected(response.error());
   channel_->set_token(response->bytes(2));
   return ok();

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "cli/import/etcd/protobuf.h"
+#include "grpc/message_view.h"
+#include "grpc/protobuf.h"
 
 namespace kvorum::import::etcd {
 
@@ -32,7 +33,7 @@ std::string end_of_prefix(std::string prefix) {
 }
 
 Result<KeyValue> parse_event(std::string_view bytes) {
-  const auto event = Message::parse(bytes);
+  const auto event = grpc::MessageView::parse(bytes);
   if (!event) return tl::unexpected(event.error());
   return KeyValue::parse(event->bytes(kEventPair));
 }
@@ -57,12 +58,13 @@ Cluster::Cluster(Client client, const std::string& prefix)
       end_(end_of_prefix(prefix)) {}
 
 Result<Head> Cluster::head() {
-  const auto responses =
-      client_.call("KV/Range", {encode_message({{kRangeKey, begin_}, {kCountOnly, 1}})});
+  std::string request;
+  grpc::MessageWriter(request).bytes(kRangeKey, begin_).flag(kCountOnly, true);
+  const auto responses = client_.call("KV/Range", {request});
   if (!responses) return tl::unexpected(responses.error());
-  const auto response = Message::parse(responses->front());
+  const auto response = grpc::MessageView::parse(responses->front());
   if (!response) return tl::unexpected(response.error());
-  const auto header = Message::parse(response->bytes(kRangeHeader));
+  const auto header = grpc::MessageView::parse(response->bytes(kRangeHeader));
   if (!header) return tl::unexpected(header.error());
   return Head{static_cast<uint64_t>(header->number(kHeaderClusterId)),
               header->number(kHeaderRevision)};
@@ -77,11 +79,15 @@ Status Cluster::scan(const VisitPage& visit) {
   std::string next = begin_;
   int64_t limit = kFirstPageKeys;
   while (true) {
-    const std::string request = encode_message(
-        {{kRangeKey, next}, {kRangeEnd, end_}, {kRangeLimit, limit}, {kRangeRevision, revision_}});
+    std::string request;
+    grpc::MessageWriter(request)
+        .bytes(kRangeKey, next)
+        .bytes(kRangeEnd, end_)
+        .number(kRangeLimit, limit)
+        .number(kRangeRevision, revision_);
     const auto responses = client_.call("KV/Range", {request});
     if (!responses) return tl::unexpected(responses.error());
-    const auto response = Message::parse(responses->front());
+    const auto response = grpc::MessageView::parse(responses->front());
     if (!response) return tl::unexpected(response.error());
     const auto page = parse_each(response->repeated(kRangePairs), KeyValue::parse);
     if (!page) return tl::unexpected(page.error());
@@ -96,12 +102,14 @@ Status Cluster::scan(const VisitPage& visit) {
 
 Result<std::vector<int64_t>> Cluster::seconds_left(std::span<const int64_t> leases) {
   Client::Messages requests;
-  for (const int64_t lease : leases) requests.push_back(encode_message({{kLeaseId, lease}}));
+  for (const int64_t lease : leases) {
+    grpc::MessageWriter(requests.emplace_back()).number(kLeaseId, lease);
+  }
   const auto responses = client_.call("Lease/LeaseTimeToLive", requests);
   if (!responses) return tl::unexpected(responses.error());
   std::vector<int64_t> seconds;
   for (const std::string& bytes : *responses) {
-    const auto lease = Message::parse(bytes);
+    const auto lease = grpc::MessageView::parse(bytes);
     if (!lease) return tl::unexpected(lease.error());
     // etcd rounds down. It answers -1 for a lease that has ended, and centuries in an election.
     const int64_t left = std::clamp<int64_t>(lease->number(kLeaseLeft), -1, kLeaseSecondsMax) + 1;
@@ -111,9 +119,14 @@ Result<std::vector<int64_t>> Cluster::seconds_left(std::span<const int64_t> leas
 }
 
 void Cluster::start_watch(int64_t first_revision) {
-  const std::string create =
-      encode_message({{kWatchKey, begin_}, {kWatchEnd, end_}, {kWatchRevision, first_revision}});
-  client_.start_watch(encode_message({{kWatchCreate, create}}));
+  std::string create;
+  grpc::MessageWriter(create)
+      .bytes(kWatchKey, begin_)
+      .bytes(kWatchEnd, end_)
+      .number(kWatchRevision, first_revision);
+  std::string request;
+  grpc::MessageWriter(request).nested(kWatchCreate, create);
+  client_.start_watch(request);
 }
 
 Result<std::vector<KeyValue>> Cluster::changes(cli::Deadline deadline) {
@@ -122,7 +135,7 @@ Result<std::vector<KeyValue>> Cluster::changes(cli::Deadline deadline) {
     if (!received) return tl::unexpected(received.error());
     if (!*received) return std::vector<KeyValue>();
     watch_response_ = std::move(**received);
-    const auto response = Message::parse(watch_response_);
+    const auto response = grpc::MessageView::parse(watch_response_);
     if (!response) return tl::unexpected(response.error());
     if (response->number(kCompactRevision) != 0) return compacted();
     if (response->number(kCanceled) != 0) {

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "cli/import/etcd/bolt.h"
-#include "cli/import/etcd/protobuf.h"
+#include "grpc/message_view.h"
 
 namespace kvorum::import::etcd {
 
@@ -46,7 +46,7 @@ Result<Snapshot> Snapshot::parse(std::string_view file, std::string_view prefix)
 }
 
 Status Snapshot::add_lease(std::string_view encoded) {
-  const auto lease = Message::parse(encoded);
+  const auto lease = grpc::MessageView::parse(encoded);
   if (!lease) return tl::unexpected(lease.error());
   // etcd stores the time that is left only if lease checkpoints are enabled.
   const int64_t seconds = lease->number(3) > 0 ? lease->number(3) : lease->number(2);

@@ -1,11 +1,11 @@
 #include "cli/import/etcd/view.h"
 
-#include "cli/import/etcd/protobuf.h"
+#include "grpc/message_view.h"
 
 namespace kvorum::import::etcd {
 
 Result<KeyValue> KeyValue::parse(std::string_view bytes) {
-  const auto message = Message::parse(bytes);
+  const auto message = grpc::MessageView::parse(bytes);
   if (!message) return tl::unexpected(message.error());
   const KeyValue pair{.key = message->bytes(1),
                       .value = message->bytes(5),
