@@ -200,6 +200,7 @@ void ServerCall::begin_message(size_t bytes) {
     connection_.note_served();
     if (told_input_end_) connection_.set_allowance(*this, 0);
   }
+  if (output().empty()) connection_.note_progress();
   unwritten_bytes_ = bytes;
   output().begin_message(bytes);
   send_output();

@@ -84,7 +84,6 @@ void ServerConnection::serve_http1() {
 Stream& ServerConnection::accept_stream() {
   ServerCall& call = *calls_.emplace_back(std::make_unique<ServerCall>(server_, *this));
   call.slot_ = calls_.size() - 1;
-  note_progress();
   // A handler has caused the eviction of this connection, and the session is still reading.
   if (is_closed()) call.drop();
   return call;

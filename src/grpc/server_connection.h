@@ -102,7 +102,7 @@ class ServerConnection final : private net::ConnectionHandler {
   Phase phase_ = Phase::kGreeting;
   Monotonic since_;        // when it was accepted, or began to linger
   Monotonic called_at_;    // when a call last ended
-  Monotonic progress_at_;  // when a call last began, or sent output
+  Monotonic progress_at_;  // when a call last sent output, or began to have some
   Monotonic review_at_;
   Monotonic refuse_at_ = Monotonic::max();
   bool served_ = false;
