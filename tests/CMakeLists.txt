@@ -4,12 +4,12 @@ add_library(kvorum_test_warnings INTERFACE)
 target_compile_options(kvorum_test_warnings INTERFACE -Wno-sign-conversion)
 # The precompiled header is used only with the definitions that it was made with.
 target_link_libraries(kvorum_test_options INTERFACE GTest::gmock)
-set(modules base resp config raft storage net command state rdb script peer replica identity client
+set(modules base resp config raft storage net grpc command state rdb script peer replica identity client
   server node fuzz tidy sim clients programs cluster
   topology hostile costs http dns cli import maintenance embedded docs benchmarks packaging kubernetes
   checks consul process)
 if(KVORUM_SANITIZE MATCHES thread)
-  list(REMOVE_ITEM modules resp config state rdb script identity fuzz sim)  # no thread there, nothing to find
+  list(REMOVE_ITEM modules resp config grpc state rdb script identity fuzz sim)  # no thread there, nothing to find
 endif()
 
 # kvorum_costly_cases(<program>): its cases whose names begin with Costly become a test of their own.

@@ -13,7 +13,7 @@ if(KVORUM_FUZZ)
   endif()
   # The modules under test report their coverage to libFuzzer. Only parsers also report what they
   # compare, because that would slow down all other tests of this tree.
-  foreach(module resp config rdb peer client checks http dns consul import cli agent_files)
+  foreach(module resp config rdb peer grpc client checks http dns consul import cli agent_files)
     target_compile_options(kvorum_${module} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   foreach(module base storage net state command replica)
@@ -70,6 +70,7 @@ kvorum_fuzz(users_fuzz SOURCES users_fuzz.cc DEPENDS command_testing MUTATIONS 5
 kvorum_fuzz(rdb_fuzz SOURCES rdb_fuzz.cc DEPENDS command_testing MUTATIONS 5000)
 kvorum_fuzz(instance_fuzz SOURCES instance_fuzz.cc DEPENDS kvorum_checks MUTATIONS 2000)
 kvorum_fuzz(http_fuzz SOURCES http_fuzz.cc DEPENDS kvorum_http MUTATIONS 2000)
+kvorum_fuzz(grpc_fuzz SOURCES grpc_fuzz.cc DEPENDS kvorum_grpc MUTATIONS 1000)
 kvorum_fuzz(dns_fuzz SOURCES dns_fuzz.cc DEPENDS kvorum_dns MUTATIONS 2000)
 kvorum_fuzz(dns_update_fuzz SOURCES dns_update_fuzz.cc DEPENDS kvorum_dns MUTATIONS 2000)
 kvorum_fuzz(consul_fuzz SOURCES consul_fuzz.cc DEPENDS kvorum_consul MUTATIONS 1000)
