@@ -195,6 +195,8 @@ Session::Session(size_t window_bytes, std::function<Stream&()> accept)
   CHECK(nghttp2_option_new(&option) == 0);
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
+  // etcd's clients send URLs and lists as their :authority, which HTTP does not allow.
+  nghttp2_option_set_no_http_messaging(option, accept_ ? 1 : 0);
   nghttp2_option_set_stream_reset_rate_limit(option, kResetsPerSecondMax, kResetsPerSecondMax);
   const auto create = accept_ ? nghttp2_session_server_new2 : nghttp2_session_client_new2;
   CHECK(create(&native_, callbacks, this, option) == 0);

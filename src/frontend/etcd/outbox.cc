@@ -17,6 +17,10 @@ constexpr size_t kSliceIdBytesMax = 16 << 10;
 void Outbox::send(std::string head, std::shared_ptr<const Body> body) {
   if (status_) return;
   Message message{std::move(head), std::move(body)};
+  if (message.size() > UINT32_MAX) {
+    return finish({grpc::Code::kResourceExhausted,
+                   "kvorum: the response exceeds gRPC's limit of 4 GiB; ask for less at once"});
+  }
   if (!queue_ && (!message.body || message.body->runs().empty())) return write_whole(message);
   queued_bytes_ += message.size();
   held_bytes_ += message.held_bytes();

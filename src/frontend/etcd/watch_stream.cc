@@ -109,6 +109,7 @@ void WatchStream::check_access() {
     if (!reply) return end(status_of(reply.error()));
     checked_version_ = version;
     resume_parked();
+    run_requests();
   };
   access_query_ = host_->link(Lane::kLocalReads).ask(kSummary, {}, done);
 }
@@ -281,6 +282,7 @@ void WatchStream::resume_parked() {
 // A client resumes all watches of the stream behind this revision. So each must have all events up
 // to it, and none may have a later one. As in etcd, a watch that has not begun prevents an answer.
 bool WatchStream::on_progress() {
+  if (!has_access()) return false;
   const int64_t newest = feed().head();
   int64_t revision = newest;
   int64_t revision_min = std::max(progress_min_, sent_revision_);
@@ -308,7 +310,7 @@ void WatchStream::tick(bool has_leader) {
   check_access();
   if (context_.loop.now() < progress_due_) return;
   progress_due_ = context_.loop.now() + options().progress_interval;
-  if (outbox_.backlog_bytes() < kEventBacklogBytesMax) send_periodic_progress();
+  if (has_access() && outbox_.backlog_bytes() < kEventBacklogBytesMax) send_periodic_progress();
 }
 
 }  // namespace
