@@ -128,10 +128,13 @@ class WatchStream(Stream):
 
 
 class Client:
-    def __init__(self, port, host="127.0.0.1", timeout=harness.REPLY_SECONDS, metadata=()):
-        self.timeout, self.metadata = timeout, list(metadata)
+    def __init__(
+        self, port, host="127.0.0.1", timeout=harness.REPLY_SECONDS, metadata=(), authority=None
+    ):
+        self.port, self.timeout, self.metadata = port, timeout, list(metadata)
+        options = OPTIONS | ({"grpc.default_authority": authority} if authority else {})
         target = f"ipv6:[{host}]:{port}" if ":" in host else f"ipv4:{host}:{port}"
-        self.channel = grpc.insecure_channel(target, list(OPTIONS.items()))
+        self.channel = grpc.insecure_channel(target, list(options.items()))
 
     def __enter__(self):
         return self

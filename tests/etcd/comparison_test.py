@@ -16,7 +16,7 @@ from tests.clients import harness
 from tests.cluster.nodes import STEADY
 from tests.etcd import messages as m
 from tests.etcd import servers
-from tests.etcd.client import COMPACTED, INTERNAL, INVALID_ARGUMENT, Failure
+from tests.etcd.client import COMPACTED, INTERNAL, INVALID_ARGUMENT, Client, Failure
 from tests.etcd.messages import message
 from tests.etcd.pair import STREAMS, Difference, Pair, require_equal
 from tests.etcd.random_requests import Requests, operations
@@ -342,6 +342,17 @@ class Comparison:
             for ours, theirs in zip(list(outcomes(pair.ours)), list(outcomes(pair.theirs))):
                 require_equal(ours, theirs)
             pair.call("Range", key=b"w")
+
+    def test_any_authority_is_accepted(self):
+        """clientv3 puts whole URLs and lists of endpoints where HTTP/2 expects a host."""
+        with self.pair() as pair:
+            for name in ("http://127.0.0.1:2379", "#initially=[127.0.0.1:2379;127.0.0.1:2380]"):
+                pair.note("Range with the authority", name)
+                with (
+                    Client(pair.ours.port, authority=name) as ours,
+                    Client(pair.theirs.port, authority=name) as theirs,
+                ):
+                    require_equal(*(each.outcome("Range", key=b"a") for each in (ours, theirs)))
 
     def test_short_leases(self):
         keys = [b"z", b"a\0", b"\xff", b"a", b"moved", b"detached"]

@@ -56,6 +56,7 @@ class Changes:
         start = version(json.loads(api.request("GET", CHANGING)))
         headers = {"Authorization": f"Bearer {api.token}"}
         self.link.request("GET", f"{CHANGING}?watch=1&resourceVersion={start}", None, headers)
+        self.response = self.link.getresponse()
         self.threads = concurrent.futures.ThreadPoolExecutor()
         self.writer, self.watcher = self.threads.submit(self.write), self.threads.submit(self.watch)
 
@@ -79,7 +80,7 @@ class Changes:
                     raise
 
     def watch(self):
-        for line in self.link.getresponse():
+        for line in self.response:
             event = json.loads(line)
             assert event["type"] != "ERROR", event
             item = event["object"]
@@ -104,6 +105,7 @@ class Changes:
         self.writer.result()
         self.api.request("POST", CHANGING, {"metadata": {"name": "last"}})
         self.watcher.result(WAIT_SECONDS)
+        self.response.close()
         self.link.close()
 
 
