@@ -70,7 +70,8 @@ class Sizes(unittest.TestCase):
         self.assertLess(max(part.ByteSize() for part in parts), 2 * MIB)
         self.assertEqual([event for part in parts for event in part.events], list(events))
         page = self.client.range(keys[100], b"l", limit=10, revision=revision - 1)
-        self.assertEqual(([kv.key for kv in page.kvs], page.count), (keys[100:110], len(keys) - 100))
+        self.assertEqual([kv.key for kv in page.kvs], keys[100:110])
+        self.assertEqual(page.count, len(keys) - 100)
 
     def test_many_watches_of_one_stream_resume_from_different_revisions(self):
         self.start()
@@ -88,7 +89,8 @@ class Sizes(unittest.TestCase):
     def test_a_full_disk_keeps_leases_and_recovers_by_compaction(self):
         disk = self.enterContext(SmallDisk())
         port = harness.free_port()
-        self.enterContext(harness.running("kvorum", "--etcd.port", str(port), *ARGUMENTS, parent=disk))
+        arguments = ["--etcd.port", str(port), *ARGUMENTS]
+        self.enterContext(harness.running("kvorum", *arguments, parent=disk))
         client = self.enterContext(etcd.Client(port))
         lease = client.grant(600).ID
         client.put(b"leased", lease=lease)
