@@ -31,15 +31,18 @@ uint32_t first_serial(const AppliedState& state, UnixMillis now) {
   return old + std::max<uint32_t>(step, 1);
 }
 
-void put(WT_CURSOR* meta, std::string_view name, std::string_view value) {
-  set_key(meta, name);
-  set_value(meta, value);
-  wt_check(meta->insert(meta), "begin a new history");
+void put(WT_CURSOR* table, std::string_view name, std::string_view value) {
+  set_key(table, name);
+  set_value(table, value);
+  wt_check(table->insert(table), "begin a new history");
 }
 
 Status change_state(WtSession& session, const std::string& folder,
-                    const raft::Configuration& configuration, const HistoryStart& start) {
+                    const raft::Configuration& configuration, const HistoryStart& start,
+                    std::span<const ElementRow> rows) {
   WtWalk meta(session, kMetaUri);
+  std::optional<WtWalk> elements;
+  if (!rows.empty()) elements.emplace(session, uri_of(Table::kElements));
   session.begin();
   set_key(meta.get(), kMetaApplied);
   AppliedState state;
@@ -61,6 +64,9 @@ Status change_state(WtSession& session, const std::string& folder,
   char offset[sizeof(uint32_t)];
   put_u32_le(offset, start.serial_offset);
   put(meta.get(), kMetaSerialOffset, {offset, sizeof(offset)});
+  if (elements) {
+    for (const ElementRow& row : rows) put(elements->get(), row.key, row.value);
+  }
   wt_check(session.get()->commit_transaction(session.get(), nullptr), "begin a new history");
   return ok();
 }
@@ -83,12 +89,13 @@ Result<HistoryStart> choose_history_start(const AppliedState& state, UnixMillis 
 
 Result<AppliedState> begin_new_history(const StoreOptions& options,
                                        const raft::Configuration& configuration,
-                                       const HistoryStart& start) {
+                                       const HistoryStart& start,
+                                       std::span<const ElementRow> rows) {
   auto connection = open_engine(options, Presence::kMustExist);
   if (!connection) return tl::unexpected(connection.error());
   {
     WtSession session(**connection);
-    Status changed = change_state(session, options.folder, configuration, start);
+    Status changed = change_state(session, options.folder, configuration, start, rows);
     if (changed) changed = take_checkpoint(session, options.folder);
     if (!changed) return tl::unexpected(changed.error());
   }

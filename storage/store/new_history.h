@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 
 #include "base/clock.h"
 #include "base/result.h"
@@ -33,9 +34,11 @@ Result<HistoryStart> choose_history_start(const AppliedState& state, UnixMillis 
 // Changes the store in `options.folder`, which must not be open, in one durable step. Its members
 // become those of `configuration`, the revision jumps to `start`, and the event history begins
 // there. So a client that asks for events after an older id is told that they are gone. No entry of
-// the old cluster may be executed afterwards: its results depend on the revision.
+// the old cluster may be executed afterwards: its results depend on the revision. The same step
+// stores `rows`. If there are any, the store must already have element rows, and no postponed
+// changes.
 Result<AppliedState> begin_new_history(const StoreOptions& options,
                                        const raft::Configuration& configuration,
-                                       const HistoryStart& start);
+                                       const HistoryStart& start, std::span<const ElementRow> rows);
 
 }  // namespace kvorum::storage

@@ -1,7 +1,12 @@
 #include "node/recovery/new_cluster.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "base/clock.h"
 #include "node/folder/stored_state.h"
+#include "state/collection/due_work.h"
+#include "state/mvcc/rows.h"
 #include "storage/store/store_folder.h"
 
 namespace kvorum::server {
@@ -23,6 +28,29 @@ Status begin_log(const DataFolder& folder, const Config& config, raft::EntryId l
   return (*wal)->reset(last, {last.term, raft::kNoNode, last.index});
 }
 
+// Opening the store also completes its postponed changes.
+Result<command::mvcc::State> stored_etcd_state(const storage::StoreOptions& options) {
+  const auto store = storage::Store::open(options);
+  if (!store) return tl::unexpected(store.error());
+  const std::unique_ptr<storage::Reader> reader = (*store)->new_reader();
+  const command::mvcc::State state = command::mvcc::State::read(reader->begin());
+  reader->end();
+  return state;
+}
+
+// Jumps ahead, and compacts there. Some clients keep only 14 digits of a revision, so this clock
+// counts tenths of milliseconds.
+command::mvcc::State after_etcd_jump(command::mvcc::State state, UnixMillis now) {
+  constexpr int64_t kJumpMin = 1'000'000'000;
+  constexpr int64_t kRevisionsPerMs = 10;
+  constexpr UnixMillis kPlausibleTimeMax = storage::kFirstRevisionMax / 1000;
+  const int64_t by_clock =
+      now <= kPlausibleTimeMax ? static_cast<int64_t>(now) * kRevisionsPerMs : 0;
+  state.revision = std::max(state.revision + kJumpMin, by_clock);
+  state.floor = state.removable = state.revision;
+  return state;
+}
+
 }  // namespace
 
 Status check_new_history(const storage::AppliedState& state, RevisionsUsed used) {
@@ -33,17 +61,29 @@ Status check_new_history(const storage::AppliedState& state, RevisionsUsed used)
 Result<std::string> begin_cluster(DataFolder& folder, const Config& config,
                                   const storage::AppliedState& state,
                                   const raft::Configuration& configuration, RevisionsUsed used) {
-  const auto start = storage::choose_history_start(state, SystemClock().wall_ms(), used);
+  const UnixMillis now = SystemClock().wall_ms();
+  const auto start = storage::choose_history_start(state, now, used);
   if (!start) return tl::unexpected(start.error());
-  const auto begun =
-      storage::begin_new_history(store_options(folder, config), configuration, *start);
+  const storage::StoreOptions options = store_options(folder, config);
+  const Result<command::mvcc::State> old_etcd = stored_etcd_state(options);
+  if (!old_etcd) return tl::unexpected(old_etcd.error());
+  const command::mvcc::State new_etcd = after_etcd_jump(*old_etcd, now);
+  const std::string state_row = command::mvcc::row_of(command::mvcc::kState);
+  const std::string encoded = new_etcd.encode();
+  const std::string removal_row = command::due_row(command::kAnyTime, command::DueWork::kCompact);
+  std::vector<storage::ElementRow> rows;
+  if (old_etcd->revision > 1) rows = {{state_row, encoded}, {removal_row, ""}};
+  const auto begun = storage::begin_new_history(options, configuration, *start, rows);
   if (!begun) return tl::unexpected(begun.error());
   folder.adopt_level(configuration.level);  // the caller saves the identity last
   if (Status s = begin_log(folder, config, begun->applied); !s) return tl::unexpected(s.error());
+  const std::string of_etcd = fmt::format(
+      "The {} etcd keys continue after etcd revision {}. Earlier revisions are compacted.\n",
+      new_etcd.keys, new_etcd.revision);
   return fmt::format(
       "Event ids and fencing tokens continue after revision {}.\n"
-      "Watches that go on from an id of the old cluster are told that its history is gone.\n",
-      start->revision);
+      "Watches that go on from an id of the old cluster are told that its history is gone.\n{}",
+      start->revision, rows.empty() ? "" : of_etcd);
 }
 
 }  // namespace kvorum::server

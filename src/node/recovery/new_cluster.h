@@ -21,8 +21,8 @@ inline constexpr uint64_t kRevisionsUsedMax = storage::kFirstRevisionMax - 1;
 Status check_new_history(const storage::AppliedState& state, RevisionsUsed used);
 
 // `state` is that of the folder's store, which must be closed. Begins a new history with
-// `configuration`, and drops the log. It can be repeated until the identity is saved.
-// Returns a message for the operator.
+// `configuration`, also for the MVCC database, and drops the log. It can be repeated until the
+// identity is saved. Returns a message for the operator.
 Result<std::string> begin_cluster(DataFolder& folder, const Config& config,
                                   const storage::AppliedState& state,
                                   const raft::Configuration& configuration, RevisionsUsed used);
