@@ -1,6 +1,7 @@
 // GuardedView: a view of a DamagedStore that notices when a result would depend on a key in Losses.
-// It then shows no such key, and has_met_loss() becomes true. Element rows are not guarded: they
-// are only reached through their key. `Interface` is View or Transaction. One thread.
+// It then shows no such key, and has_met_loss() becomes true. Element rows are only guarded in
+// Losses::body: the others are reached through their key. `Interface` is View or Transaction. One
+// thread.
 #pragma once
 
 #include <optional>
@@ -19,9 +20,11 @@ class GuardedView : public Interface {
 
   void guard(Interface& inner) {
     inner_ = &inner;
-    met_loss_ = false;
+    met_loss_ = met_hole_ = false;
   }
-  bool has_met_loss() const { return met_loss_; }
+  bool has_met_loss() const { return met_loss_ || met_hole_; }
+  // Whether the loss is one of Losses::body_holes.
+  bool has_met_hole() const { return met_hole_; }
 
   std::optional<Record> get(std::string_view key) final {
     const std::optional<Record> record = inner_->get(key);
@@ -56,13 +59,35 @@ class GuardedView : public Interface {
     inner_->for_each_history_back(before, visit);
   }
   std::optional<std::string_view> element(std::string_view key) final {
-    return inner_->element(key);
+    if (!losses_.is_in_hole(key)) return inner_->element(key);
+    met_hole_ = true;
+    return std::nullopt;
   }
   void for_each_element(std::string_view start, const View::VisitElement& visit) final {
-    inner_->for_each_element(start, visit);
+    for_each_element_of({}, start, visit);
   }
   void for_each_element_back(std::string_view end, const View::VisitElement& visit) final {
-    inner_->for_each_element_back(end, visit);
+    for_each_element_back_of({}, end, visit);
+  }
+  void for_each_element_of(std::string_view prefix, std::string_view start,
+                           const View::VisitElement& visit) final {
+    const std::optional<std::string> hole = losses_.next_hole(prefix, start);
+    if (!hole) return inner_->for_each_element(start, visit);
+    bool wanted = true;
+    inner_->for_each_element(start, [&](std::string_view key, std::string_view value) {
+      return key.compare(*hole) < 0 && (wanted = visit(key, value));
+    });
+    met_hole_ |= wanted;
+  }
+  void for_each_element_back_of(std::string_view prefix, std::string_view end,
+                                const View::VisitElement& visit) final {
+    const std::optional<std::string> hole_end = losses_.previous_hole_end(prefix, end);
+    if (!hole_end) return inner_->for_each_element_back(end, visit);
+    bool wanted = true;
+    inner_->for_each_element_back(end, [&](std::string_view key, std::string_view value) {
+      return key.compare(*hole_end) >= 0 && (wanted = visit(key, value));
+    });
+    met_hole_ |= wanted;
   }
   const AppliedState& applied_state() final { return inner_->applied_state(); }
 
@@ -117,6 +142,7 @@ class GuardedView : public Interface {
   const Losses& losses_;
   Interface* inner_ = nullptr;
   bool met_loss_ = false;
+  bool met_hole_ = false;
 };
 
 }  // namespace kvorum::storage

@@ -1,4 +1,5 @@
-// `kvorum salvage`: saves the readable keys of a damaged data folder as an RDB file.
+// `kvorum salvage`: saves the readable keys of a damaged data folder as an RDB file, and those of
+// etcd's API as a JSON file.
 
 #include "node/recovery/salvage.h"
 
@@ -9,6 +10,7 @@
 #include <map>
 
 #include "base/clock.h"
+#include "cli/maintenance/salvaged_etcd_keys.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
 #include "cli/printing.h"
@@ -55,7 +57,9 @@ class SalvageFile {
     return written ? ok() : fail("{}", written.error().message);
   }
 
-  Status finish() {
+  Status append(std::string_view bytes) { return write(bytes_, bytes); }
+
+  Status append_rdb_checksum() {
     constexpr size_t kPartBytes = 1 << 20;
     uint64_t crc = 0;
     for (uint64_t offset = 0; offset < bytes_; offset += kPartBytes) {
@@ -65,7 +69,10 @@ class SalvageFile {
     }
     std::string checksum;
     rdb::write_checksum(crc, checksum);
-    if (Status written = write(bytes_, checksum); !written) return written;
+    return append(checksum);
+  }
+
+  Status finish() {
     storage::IoStatus done = file_->sync_data();
     if (done) done = files_->rename(unfinished_, path_);
     if (!done) return fail("{}", done.error().message);
@@ -184,18 +191,30 @@ Result<bool> salvage(const std::string& path, const std::string& output) {
   if (!folder) return tl::unexpected(folder.error());
   SalvageFile file(output);
   if (Status created = file.create(); !created) return tl::unexpected(created.error());
+  const std::string etcd_output = output + ".etcd.json";
+  SalvageFile etcd_file(etcd_output);
+  if (Status created = etcd_file.create(); !created) return tl::unexpected(created.error());
   command::CommandTable table;
   server::add_all_rows(table);
   const Result<server::Salvaged> salvaged = server::salvage_folder(*folder, table);
   if (!salvaged) return tl::unexpected(salvaged.error());
   const std::unique_ptr<storage::Reader> reader = salvaged->store->rows().new_long_reader();
-  KeySalvage keys(*salvaged, reader->begin());
+  storage::View& view = reader->begin();
+  KeySalvage keys(*salvaged, view);
   rdb::FileWriter writer(
       [&file](uint64_t offset, std::string_view bytes) { return file.write(offset, bytes); });
   keys.save(writer);
-  const Status saved = writer.finish().and_then([&file] { return file.finish(); });
+  SalvagedEtcdKeys etcd_keys(*salvaged);
+  Status saved = writer.finish();
+  if (saved) saved = file.append_rdb_checksum();
+  if (saved) {
+    saved = etcd_keys.save(view, [&](std::string_view bytes) { return etcd_file.append(bytes); });
+  }
+  if (saved && etcd_keys.saved() > 0) saved = etcd_file.finish();
+  if (saved) saved = file.finish();
   if (!saved) return tl::unexpected(saved.error());
-  return keys.list_losses(output);
+  const bool lost_keys = keys.list_losses(output);
+  return etcd_keys.list_losses(etcd_output) || lost_keys;
 }
 
 }  // namespace
@@ -209,7 +228,8 @@ int run_salvage(const cli::Arguments& arguments) {
   std::string folder;
   std::string output;
   flags.require("folder", &folder, "The data folder of a node that is stopped");
-  flags.require("file", &output, "The RDB file to create");
+  flags.require("file", &output,
+                "The RDB file to create. The keys of etcd's API go to <file>.etcd.json");
   if (const std::optional<int> status = flags.parse(arguments)) return *status;
   const Result<bool> lost = salvage(storage::without_trailing_slash(folder), output);
   if (lost) return *lost ? kLossesStatus : 0;

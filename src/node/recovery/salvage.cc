@@ -90,6 +90,13 @@ void lose_keys_with_lost_rows(storage::DamagedStore& store, bool counts_elements
   reader->end();
 }
 
+bool omits_etcd_rows(storage::DamagedStore& store) {
+  const std::unique_ptr<storage::Reader> reader = store.rows().new_long_reader();
+  const bool lacks = lacks_etcd_rows(reader->begin());
+  reader->end();
+  return lacks;
+}
+
 }  // namespace
 
 Result<Salvaged> salvage_folder(const DataFolder& folder, const command::CommandTable& table) {
@@ -118,10 +125,19 @@ Result<Salvaged> salvage_folder(const DataFolder& folder, const command::Command
     damaged.losses().all_outdated |= is_in("keys.wt");
   }
   // Damage in one table does not rule out that another omits a page.
-  lose_keys_with_lost_rows(damaged,
-                           salvaged.damaged && damaged.holes(storage::Table::kElements).empty());
+  const std::vector<storage::KeyRange>& holes = damaged.holes(storage::Table::kElements);
+  const bool counts_elements = salvaged.damaged && holes.empty();
+  lose_keys_with_lost_rows(damaged, counts_elements);
+  salvaged.etcd.omits_rows =
+      salvaged.may_omit_elements || (counts_elements && omits_etcd_rows(damaged));
+  guard_etcd_rows(damaged, holes);
   const bool lost_keys = !damaged.losses().empty();
-  salvaged.writes_left_out = replay_on_damage(table, found->log.entries, damaged);
+  salvaged.writes_left_out = replay_on_damage(table, found->log.entries, damaged, salvaged.etcd);
+  if (salvaged.etcd.is_behind || salvaged.etcd.omits_rows) {
+    guard_etcd_rows(damaged, std::vector<storage::KeyRange>(1));
+  }
+  // A revision that the log lacks must never be shown.
+  drop_etcd_due_work(*damaged.rows().new_writer());
   // Its new events would show stand-ins as replaced values, and lack what was left out.
   if (lost_keys) damaged.forget_history();
   return salvaged;

@@ -9,6 +9,7 @@
 #include "command/table.h"
 #include "node/folder/data_folder.h"
 #include "node/folder/stored_state.h"
+#include "node/recovery/salvage_etcd.h"
 #include "storage/salvage/damaged_store.h"
 
 namespace kvorum::server {
@@ -23,6 +24,7 @@ struct Salvaged {
   bool may_omit_elements = false;
   // The row is lost that says which keys belong to which database. All keys count as outdated.
   bool lost_databases = false;
+  EtcdLosses etcd = {};
 };
 
 // Reads the whole store. Fails if the log, the engine's metadata or the applied state are damaged.

@@ -13,7 +13,9 @@
 #include "command/executor.h"
 #include "command/parse.h"
 #include "command/plain_keys.h"
+#include "etcd/commands.h"
 #include "replica/entry_execution.h"
+#include "state/collection/due_work.h"
 #include "state/collection/stored.h"
 #include "state/key_store.h"
 #include "state/meter.h"
@@ -38,6 +40,14 @@ struct LoggedItem {
   std::vector<EventId> watched;
   uint64_t chain = 0;
   bool is_expiry = false;
+  bool is_grace = false;
+
+  // The etcd port sends no transactions of Redis.
+  bool is_etcd() const {
+    return calls.size() == 1 && command::has_flag(*calls[0].spec, command::kFlagEtcd);
+  }
+  // It changes neither keys nor leases, and no other write depends on it.
+  bool is_announcement() const { return is_etcd() && calls[0].is_any_of({etcd::kAnnounce}); }
 
   template <class Predicate>
   bool has_call(const Predicate& predicate) const {
@@ -56,6 +66,7 @@ std::vector<LoggedItem> items_of(const command::CommandTable& table, std::string
     LoggedItem& item = items.emplace_back();
     item.chain = reader.chain();
     item.is_expiry = std::holds_alternative<command::BatchExpireDue>(read);
+    item.is_grace = std::holds_alternative<command::BatchGrace>(read);
     const auto add = [&](command::Args args) {
       item.calls.push_back({command::find_loggable(table, args), {args.begin(), args.end()}});
     };
@@ -109,13 +120,19 @@ std::optional<std::vector<std::string>> keys_changed_by(const LoggedCall& call) 
 
 class DamagedReplay {
  public:
-  DamagedReplay(const command::CommandTable& table, storage::DamagedStore& store)
+  DamagedReplay(const command::CommandTable& table, storage::DamagedStore& store, EtcdLosses& etcd)
       : table_(table),
         store_(store),
         losses_(store.losses()),
+        etcd_(etcd),
         writer_(store.rows().new_writer()),
         executor_(table) {
     if (store.lost_deadlines() || !losses_.unnamed.empty()) lose_count_of_revisions();
+    // These rows have the deadlines of leases, and the space budget.
+    const std::string_view due_work("\0", 1);
+    if (etcd.omits_rows || any_has_key_with(store.holes(storage::Table::kElements), due_work)) {
+      stop_etcd_at(0);
+    }
   }
 
   void execute(const raft::EntryPtr& logged);
@@ -131,6 +148,14 @@ class DamagedReplay {
   void leave_out_unpredictable();
   void leave_out(size_t number);
   void mark_outdated(const LoggedItem& item);
+  // From this item on, nothing changes the MVCC database.
+  void stop_etcd_at(size_t number);
+  bool is_etcd_stopped_at(size_t number) const { return etcd_stop_ && *etcd_stop_ <= number; }
+  void leave_out_etcd_write(size_t number);
+  void judge_etcd_expiry(size_t number);
+  void stop_etcd_if_leases_need(size_t number);
+  bool is_due(command::DueWork work, UnixMillis time);
+  void recover_from_failure();
   Executed attempt(const raft::Entry& entry);
   size_t running_item() const { return items_done_ + replies_.items(); }
   bool is_short_of_room();
@@ -139,12 +164,15 @@ class DamagedReplay {
   const command::CommandTable& table_;
   storage::DamagedStore& store_;
   storage::Losses& losses_;
+  EtcdLosses& etcd_;
   const std::unique_ptr<storage::Writer> writer_;
   command::Executor executor_;
   storage::GuardedTransaction transaction_{
       losses_, [this](const storage::KeyHeader* header) { return tolerates(header); }};
   std::optional<uint64_t> exact_to_;  // the last revision that is the original one; none: all are
   uint64_t left_out_ = 0;
+  std::optional<size_t> etcd_stop_;  // an item of the current entry; 0 in all later entries
+  bool lacks_field_deadlines_ = false;
 
   // Of the current entry.
   std::vector<LoggedItem> items_;
@@ -175,6 +203,8 @@ void DamagedReplay::execute(const raft::EntryPtr& logged) {
       executed = attempt(rest);
     }
   }
+  // The items before the stop may have added due work.
+  if (etcd_stop_.value_or(0) > 0) stop_etcd_at(0);
 }
 
 Executed DamagedReplay::attempt(const raft::Entry& entry) {
@@ -184,18 +214,81 @@ Executed DamagedReplay::attempt(const raft::Entry& entry) {
   if (executed == Executed::kFailed) {
     transaction_.rollback();
     executor_.rolled_back();
-    // Otherwise the executor has abandoned an item, and refuses it the next time. That is only
-    // right as long as the space budget is the original one.
-    const bool uncertain = exact_to_ && running_item() < items_.size();
-    if (transaction_.has_met_loss() || uncertain) leave_out(running_item());
+    recover_from_failure();
     return executed;
   }
   items_done_ = transaction_.applied_state().items_done;
   CHECK(transaction_.commit());
-  losses_.all_outdated |= left_out_ > 0 && is_short_of_room();
+  if (left_out_ > 0 && is_short_of_room()) {
+    losses_.all_outdated = true;
+    const bool writes_etcd = std::ranges::any_of(
+        items_, [](const LoggedItem& item) { return item.is_etcd() && !item.is_announcement(); });
+    if (writes_etcd && !is_etcd_stopped_at(0)) etcd_.outdate_all();
+  }
   executor_.committed();
   executor_.take_messages();
   return executed;
+}
+
+void DamagedReplay::recover_from_failure() {
+  const size_t number = running_item();
+  if (transaction_.has_met_hole() && !items_[number].is_etcd() && !is_etcd_stopped_at(number)) {
+    return stop_etcd_at(number);  // due work or a grace, which runs again for the other keys
+  }
+  // Otherwise the executor has abandoned an item, and refuses it the next time. That is only
+  // right as long as the space budget is the original one.
+  const bool uncertain = exact_to_ && number < items_.size();
+  if (transaction_.has_met_loss() || uncertain) leave_out(number);
+}
+
+void DamagedReplay::stop_etcd_at(size_t number) {
+  if (is_etcd_stopped_at(number)) return;
+  etcd_stop_ = number;
+  drop_etcd_due_work(*writer_);
+}
+
+// Such a write makes no revision of the other keys, and changes none of them.
+void DamagedReplay::leave_out_etcd_write(size_t number) {
+  if (!withdrawn_.insert(number).second || items_[number].is_announcement()) return;
+  stop_etcd_at(number);
+  ++left_out_;
+  const LoggedCall& call = items_[number].calls[0];
+  etcd_.leave_out(call.spec->name, call.args.back());
+}
+
+// Leases and the fields of hashes share the limit of an item. If some of them are missing, the
+// others may expire in an earlier item than they did.
+void DamagedReplay::judge_etcd_expiry(size_t number) {
+  if (lacks_field_deadlines_ && is_due(command::DueWork::kExpireLease, stamp_)) {
+    stop_etcd_at(number);
+  }
+  if (!is_etcd_stopped_at(number)) return;
+  etcd_.is_behind = etcd_.leased_keys_outdated = true;
+  if (!exact_to_ && is_due(command::DueWork::kExpireFields, stamp_)) lose_count_of_revisions();
+}
+
+// For an item that is left out because of another key. Any grace of an entry extends all leases.
+void DamagedReplay::stop_etcd_if_leases_need(size_t number) {
+  if (items_[number].is_expiry && is_due(command::DueWork::kExpireLease, stamp_)) {
+    stop_etcd_at(number);
+    judge_etcd_expiry(number);
+  }
+  if (!items_[number].is_grace) return;
+  for (size_t other = 0; other < items_.size(); ++other) {
+    if (items_[other].is_grace && !withdrawn_.contains(other)) return;
+  }
+  if (is_due(command::DueWork::kExpireLease, command::kAnyTime)) stop_etcd_at(number);
+}
+
+bool DamagedReplay::is_due(command::DueWork work, UnixMillis time) {
+  const std::unique_ptr<storage::Reader> reader = store_.rows().new_long_reader();
+  bool found = false;
+  command::for_each_due_row(reader->begin(), work, std::nullopt, time + 1, [&](std::string_view) {
+    found = true;
+    return false;
+  });
+  reader->end();
+  return found;
 }
 
 // What is left out takes no room, so a write may fit now that was refused then.
@@ -232,6 +325,8 @@ bool DamagedReplay::is_unpredictable(const LoggedItem& item) const {
 // most do not.
 void DamagedReplay::leave_out_unpredictable() {
   for (size_t number = items_done_; number < items_.size(); ++number) {
+    if (items_[number].is_etcd() && is_etcd_stopped_at(number)) leave_out_etcd_write(number);
+    if (items_[number].is_expiry) judge_etcd_expiry(number);
     if (!withdrawn_.contains(number) && is_unpredictable(items_[number])) leave_out(number);
     losses_.all_outdated |= exact_to_ && items_[number].has_call(is_script_call);
   }
@@ -239,6 +334,7 @@ void DamagedReplay::leave_out_unpredictable() {
 
 // The rest of a chain depends on what its blocking write has found.
 void DamagedReplay::leave_out(size_t number) {
+  if (items_[number].is_etcd()) return leave_out_etcd_write(number);
   lose_count_of_revisions();
   const uint64_t chain = items_[number].chain;
   for (size_t later = number; later < items_.size(); ++later) {
@@ -247,7 +343,12 @@ void DamagedReplay::leave_out(size_t number) {
     if (!withdrawn_.insert(later).second || item.calls.empty()) continue;
     ++left_out_;
     mark_outdated(item);
+    // Later writes are checked against the users.
+    if (item.has_call([](const LoggedCall& call) { return call.is_any_of({"users"}); })) {
+      stop_etcd_at(later);
+    }
   }
+  stop_etcd_if_leases_need(number);
 }
 
 // The marks hold for the whole entry, so earlier items of it that use these keys are left out too.
@@ -264,6 +365,8 @@ void DamagedReplay::mark_outdated(const LoggedItem& item) {
     const std::optional<std::vector<std::string>> keys = keys_changed_by(call);
     // Later writes are checked against the users.
     losses_.all_outdated |= !keys || call.is_any_of({"users"});
+    lacks_field_deadlines_ |=
+        call.is_any_of({"hexpire", "hpexpire", "hexpireat", "hpexpireat", "hsetex", "hgetex"});
     for (const std::string& key : keys.value_or(std::vector<std::string>())) {
       const std::string stored(names.stored_name(key));
       losses_.keys[stored].outdated = true;
@@ -280,8 +383,9 @@ bool lost_shared_rows(const storage::DamagedStore& store) {
 }
 
 uint64_t replay_on_damage(const command::CommandTable& table,
-                          std::span<const raft::EntryPtr> entries, storage::DamagedStore& store) {
-  DamagedReplay replay(table, store);
+                          std::span<const raft::EntryPtr> entries, storage::DamagedStore& store,
+                          EtcdLosses& etcd) {
+  DamagedReplay replay(table, store, etcd);
   for (const raft::EntryPtr& entry : entries) replay.execute(entry);
   return replay.left_out();
 }

@@ -7,6 +7,7 @@
 #include <span>
 
 #include "command/table.h"
+#include "node/recovery/salvage_etcd.h"
 #include "raft/types.h"
 #include "storage/salvage/damaged_store.h"
 
@@ -18,6 +19,7 @@ bool lost_shared_rows(const storage::DamagedStore& store);
 // The entries must be executable, and follow the store's state. Returns the number of commands and
 // transactions that were left out.
 uint64_t replay_on_damage(const command::CommandTable& table,
-                          std::span<const raft::EntryPtr> entries, storage::DamagedStore& store);
+                          std::span<const raft::EntryPtr> entries, storage::DamagedStore& store,
+                          EtcdLosses& etcd);
 
 }  // namespace kvorum::server
