@@ -11,6 +11,7 @@
 #include "cli/child.h"
 #include "cli/client_options.h"
 #include "cli/maintenance/archive/archiver.h"
+#include "cli/maintenance/etcd_contents.h"
 #include "cli/maintenance/retention.h"
 #include "cli/maintenance/stream/send_stream.h"
 #include "cli/maintenance/subcommands.h"
@@ -132,7 +133,10 @@ class BackupSchedule {
     }
     Result<replica::Backup> backup = replica::read_backup(folder);
     if (!backup) return backup;
-    if (const auto store = verify_backup(*backup); !store) return tl::unexpected(store.error());
+    const VerifiedStore store = verify_backup(*backup);
+    if (!store) return tl::unexpected(store.error());
+    (void)cli::print_line(fmt::format("verified {}: {} keys{}", folder.string(), backup->keys,
+                                      and_etcd_state((*store)->view())));
     return backup;
   }
 
@@ -147,7 +151,6 @@ class BackupSchedule {
       fs::remove_all(*folder, ignored);
       return tl::unexpected(backup.error());
     }
-    (void)cli::print_line(fmt::format("verified {}: {} keys", folder->string(), backup->keys));
     if (backup->stale == true) {
       cli::report(fmt::format("{}. --keep neither counts nor removes it", replica::kStaleBackup));
       return ok();

@@ -8,6 +8,7 @@
 #include "base/time_text.h"
 #include "cli/maintenance/archive/check_archive.h"
 #include "cli/maintenance/contents.h"
+#include "cli/maintenance/etcd_contents.h"
 #include "cli/maintenance/stream/read_stream.h"
 #include "cli/maintenance/subcommands.h"
 #include "cli/maintenance/verify.h"
@@ -132,8 +133,8 @@ class FolderCheck {
 
   static void report_state(std::string_view part, storage::FrozenStore& store) {
     const storage::AppliedState state = store.view().applied_state();
-    fmt::print("{}: {} keys at entry {}, revision {}\n", part, count_keys(store.view()),
-               state.applied.index, state.revision);
+    fmt::print("{}: {} keys at entry {}, revision {}{}\n", part, count_keys(store.view()),
+               state.applied.index, state.revision, and_etcd_state(store.view()));
   }
 
   void show_keys(storage::FrozenStore* store) const {

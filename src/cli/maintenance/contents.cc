@@ -1,6 +1,7 @@
 #include "cli/maintenance/contents.h"
 
 #include "base/time_text.h"
+#include "cli/maintenance/etcd_contents.h"
 #include "cli/printing.h"
 #include "command/acl/user.h"
 #include "command/batch.h"
@@ -18,13 +19,6 @@ namespace {
 
 namespace wal = storage::wal;
 
-std::string shortened(std::string_view bytes) {
-  constexpr size_t kShownBytesMax = 60;
-  const std::string shown = cli::printable(bytes.substr(0, kShownBytesMax));
-  return bytes.size() <= kShownBytesMax ? shown
-                                        : fmt::format("{}... ({} bytes)", shown, bytes.size());
-}
-
 // The arguments without the numbers of databases, if this version knows which are keys.
 std::vector<std::string_view> shown_words(command::Args args) {
   static const command::CommandTable kTable = [] {
@@ -40,8 +34,12 @@ std::vector<std::string_view> shown_words(command::Args args) {
 }
 
 std::string command_text(command::Args args) {
+  const std::vector<std::string_view> words = shown_words(args);
+  if (words.size() == 2 && words[0].starts_with("etcd.")) {
+    return etcd_command_text(shortened(words[0]), words[1]);
+  }
   std::string text;
-  for (const std::string_view word : shown_words(args)) {
+  for (const std::string_view word : words) {
     text.append(text.empty() ? "" : " ").append(shortened(word));
   }
   if (args.empty() || !command::is_qualified(args[0])) return text;
@@ -154,6 +152,13 @@ void print_key(uint32_t database, std::string_view key, const storage::Record& r
 
 }  // namespace
 
+std::string shortened(std::string_view bytes) {
+  constexpr size_t kShownBytesMax = 60;
+  const std::string shown = cli::printable(bytes.substr(0, kShownBytesMax));
+  return bytes.size() <= kShownBytesMax ? shown
+                                        : fmt::format("{}... ({} bytes)", shown, bytes.size());
+}
+
 void print_log(const std::string& folder, uint64_t first) {
   const auto files = storage::make_read_only_file_system();
   for (const std::string& name : files->list(folder).value_or(std::vector<std::string>())) {
@@ -180,6 +185,7 @@ void print_keys(storage::View& view) {
       return true;
     });
   }
+  print_etcd_keys(view);
 }
 
 }  // namespace kvorum::maintenance

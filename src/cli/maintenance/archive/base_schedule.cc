@@ -81,8 +81,8 @@ Status BaseSchedule::take_one(size_t attempt, const std::stop_token& stop) {
   inspector_.expect(base->folder);
   news_.store(true);
   const Findings found = inspect(stop);
-  (void)cli::print_line(
-      fmt::format("verified {}: {} keys", base->folder.string(), base->backup.keys));
+  (void)cli::print_line(fmt::format("verified {}: {} keys{}", base->folder.string(),
+                                    base->backup.keys, base->etcd_state));
   if (!found.restores_end) return ok();
   // The backup is good, so the next one is not due any earlier.
   if (Status removed =

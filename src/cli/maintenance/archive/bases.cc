@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "cli/maintenance/etcd_contents.h"
 #include "cli/maintenance/verify.h"
 #include "cli/printing.h"
 #include "storage/store/store_folder.h"
@@ -60,11 +61,13 @@ Result<Base> fill_base(NodeLink& node, const Strand& strand, const fs::path& fol
   node.close_base(open->handle);
   if (done) done = storage::sync_store_files(backup.store);
   if (done) done = replica::write_manifest(folder, backup);
-  if (done) done = verify_backup(backup).map([](const auto&) {});
+  std::string etcd_state;
+  const auto describe = [&](const auto& store) { etcd_state = and_etcd_state(store->view()); };
+  if (done) done = verify_backup(backup).map(describe);
   const fs::path name = base_path(strand.folder, backup.taken_ms);
   if (done) done = publish_folder(folder, name);
   if (!done) return tl::unexpected(done.error());
-  return Base{name, std::move(backup)};
+  return Base{name, std::move(backup), std::move(etcd_state)};
 }
 
 Status remove_and_tell(const fs::path& folder) {

@@ -5,6 +5,7 @@
 #include "base/time_text.h"
 #include "cli/maintenance/archive/copies.h"
 #include "cli/maintenance/archive/log_files.h"
+#include "cli/maintenance/etcd_contents.h"
 #include "cli/maintenance/verify.h"
 
 namespace kvorum::maintenance::archive {
@@ -50,9 +51,11 @@ bool check_strand(const Strand& strand, bool newest) {
   const replica::Backup* first = nullptr;  // the oldest from which the head can be reached
   for (size_t number = 0; number < strand.bases.size(); ++number) {
     const Base& base = strand.bases[number];
-    fmt::print("  {}: {} keys at revision {}\n", base.folder.filename().string(), base.backup.keys,
-               base.backup.revision);
-    if (const VerifiedStore store = verify_backup(base.backup); !store) {
+    const VerifiedStore store = verify_backup(base.backup);
+    fmt::print("  {}: {} keys at revision {}{}\n", base.folder.filename().string(),
+               base.backup.keys, base.backup.revision,
+               store ? and_etcd_state((*store)->view()) : "");
+    if (!store) {
       tell_damage(store.error());
     } else if (first == nullptr) {
       first = &base.backup;

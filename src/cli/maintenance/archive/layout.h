@@ -41,6 +41,7 @@ struct Head {
 struct Base {
   fs::path folder;
   replica::Backup backup;
+  std::string etcd_state = {};  // see and_etcd_state(); only known when it has just been taken
 };
 
 struct UnreadableBase {

@@ -9,6 +9,7 @@
 #include "cli/maintenance/verify.h"
 #include "cli/subcommands.h"
 #include "node/recovery/restore.h"
+#include "state/mvcc/rows.h"
 
 namespace kvorum::maintenance::archive {
 namespace {
@@ -53,12 +54,16 @@ Result<std::string> roll_forward(const Strand& strand, const Base& base, const M
   }
   const std::chrono::duration<double> elapsed = cli::now() - began;
   const storage::AppliedState state = store.applied_state();
+  const std::unique_ptr<storage::Reader> reader = store.new_reader();
+  const int64_t etcd_revision = command::mvcc::State::read(reader->begin()).revision;
+  reader->end();
   const bool names_end = moment.kind == Moment::Kind::kEnd && strand.head;
   return fmt::format(
-      "replayed {} revisions of cluster {} in {:.2f} s, up to {}{}: the last event is {}\n",
+      "replayed {} revisions of cluster {} in {:.2f} s, up to {}{}: the last event is {}{}\n",
       state.revision - base.backup.revision, strand.cluster, elapsed.count(), moment.text(),
       names_end ? " at " + time_text(std::max(strand.head->time, state.stamp)) : "",
-      state.history.last);
+      state.history.last,
+      etcd_revision > 1 ? fmt::format(", and the last etcd revision is {}", etcd_revision) : "");
 }
 
 }  // namespace
