@@ -11,6 +11,7 @@ kvorum_process_test(etcd.faults SCRIPT faults_test.py
 kvorum_process_test(etcd.more_faults SCRIPT faults_test.py
   ARGUMENTS BesideRedis AbandonedLease.test_it_expires_while_leaders_are_killed
   SECONDS 30 LOAD 2 LABELS etcd release)
+kvorum_process_test(etcd.maintenance SCRIPT maintenance_test.py SECONDS 20 LABELS etcd long)
 if(KVORUM_SANITIZE)
   return()
 endif()
