@@ -98,14 +98,21 @@ class NewHistory(MaintenanceCase):
 
     def test_a_backup_is_restored_and_its_leases_get_a_grace(self):
         self.write_some()
-        short = self.etcd.grant(2).ID
-        self.etcd.put(b"short", lease=short)
-        ends_at = time.monotonic() + 2
-        state, _ = state_of(self.etcd), self.node.call("RAFT", "BACKUP", "monday")
+        backup = self.node.folder / "data-backups/monday"
+
+        def backed_up_with_lease():
+            shutil.rmtree(backup, ignore_errors=True)
+            self.etcd.put(b"short", lease=self.etcd.grant(2).ID)
+            self.node.call("RAFT", "BACKUP", backup.name)
+            state = state_of(self.etcd)
+            return b"short" in state and state
+
+        state = harness.wait_until(backed_up_with_lease, "a backup before the lease ends")
+        short, ends_at = state[b"short"][-1], time.monotonic() + 2
         old = self.etcd.put(b"later").header.revision
         self.node.kill()
         harness.wait_until(lambda: time.monotonic() > ends_at, "the lease is overdue")
-        report = self.restore(self.node.folder / "data-backups/monday")
+        report = self.restore(backup)
         self.assert_continues(self.node.start(), state, old, report)
         self.assertEqual(self.etcd.keep_alive(short).TTL, 2)
         harness.wait_until(lambda: not self.etcd.range(b"short").kvs, "the lease ends", pause=0.05)
