@@ -16,7 +16,7 @@ from tests.clients import harness
 from tests.cluster.nodes import STEADY
 from tests.etcd import messages as m
 from tests.etcd import servers
-from tests.etcd.client import COMPACTED, INTERNAL, INVALID_ARGUMENT, Client, Failure
+from tests.etcd.client import COMPACTED, INTERNAL, INVALID_ARGUMENT, UNIMPLEMENTED, Client, Failure
 from tests.etcd.messages import message
 from tests.etcd.pair import STREAMS, Difference, Pair, require_equal
 from tests.etcd.random_requests import Requests, operations
@@ -97,6 +97,11 @@ def hide_decoder_text(_, outcome):
         outcome.text = "malformed"
 
 
+def hide_unknown_call_text(_, outcome):
+    if isinstance(outcome, Failure) and outcome.code == UNIMPLEMENTED:
+        outcome.text = "unknown call"
+
+
 DIFFERENCES = [
     Difference(
         "An invalid sort option is refused, as since etcd 3.5. etcd 3.4 ignores it or crashes.",
@@ -120,6 +125,10 @@ DIFFERENCES = [
     Difference(
         "The text for a malformed message comes from the decoder, so only its code is equal.",
         hides=hide_decoder_text,
+    ),
+    Difference(
+        "The text for an unknown call says that kvorum does not serve it. Clients act on the code.",
+        hides=hide_unknown_call_text,
     ),
     # CheckedStream requires these three of kvorum, and exempts etcd with `is_old`.
     Difference(
