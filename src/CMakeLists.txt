@@ -1,6 +1,7 @@
 # The linker takes the first copy of an inline function that it finds. The optimized ones must come
 # before those of the modules that are optimized less.
-set(optimized_modules state command server storage resp replica raft peer net client http dns consul)
+set(optimized_modules state command server storage resp replica raft peer net client http dns consul
+  protobuf grpc etcd_api etcd)
 
 add_subdirectory(net)
 add_subdirectory(grpc)

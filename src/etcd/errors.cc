@@ -41,7 +41,8 @@ constexpr FaultRow kFaults[] = {
     {Fault::kTimeout, Code::kUnavailable, "etcdserver: request timed out"},
     {Fault::kStopped, Code::kUnavailable, "etcdserver: server stopped"},
     {Fault::kNoAuth, Code::kFailedPrecondition, "etcdserver: authentication is not enabled"},
-    {Fault::kTakesLong, Code::kInternal, "the read takes long"},
+    {Fault::kTakesLong, Code::kResourceExhausted,
+     "kvorum: the transaction reads the same keys too often; split it"},
 };
 
 constexpr std::string_view kFaultWord = "ETCD ";

@@ -34,7 +34,7 @@ enum class Fault : uint8_t {
   kTimeout,
   kStopped,
   kNoAuth,
-  // Not etcd's: a quick read has met too many rows. The front end repeats it as a long read.
+  // Not etcd's: it has met too many rows. The front end repeats a quick read as a long read.
   kTakesLong,
 };
 

@@ -176,6 +176,7 @@ Result<StoredState> Node::open_stored() {
                             &state_.disk_tight,
                             &state_.disk_free_bytes,
                             &state_.additions_stop,
+                            &state_.etcd_bytes,
                             &ready_,
                             {damaged, &state_.store_steps},
                             rebuilds()});

@@ -477,10 +477,12 @@ void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {
 Applier::Published Applier::published_of(storage::View& view) {
   const storage::AppliedState& state = view.applied_state();
   const FeatureLevel level = state.configuration->level;
+  const auto etcd = level.has_etcd() ? command::mvcc::State::read(view) : command::mvcc::State();
   return {.index = state.applied.index,
           .stamp = state.stamp,
           .revision = state.revision,
-          .etcd_revision = level.has_etcd() ? command::mvcc::State::read(view).revision : 0,
+          .etcd_revision = etcd.revision,
+          .etcd_bytes = etcd.bytes,
           .key_count = state.key_count,
           .expiring_count = state.expiring_count,
           .first_deadline = command::first_due(view),
@@ -497,6 +499,7 @@ void Applier::publish(const Published& after) {
   publish_history(state_, after.history);
   state_.applied_stamp.store(after.stamp, std::memory_order_relaxed);
   state_.revision.store(after.revision, std::memory_order_release);
+  state_.etcd_bytes.store(after.etcd_bytes, std::memory_order_relaxed);
   state_.key_count.store(after.key_count, std::memory_order_relaxed);
   state_.expiring_count.store(after.expiring_count, std::memory_order_relaxed);
   const command::Executor::Tally tally = executor_.committed();

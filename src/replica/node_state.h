@@ -110,7 +110,9 @@ struct NodeState {
   // Written before the commit instead: no view has anything of a later entry.
   std::atomic<uint64_t> visible_index{0};
   std::atomic<uint64_t> revision{0};
-  std::atomic<int64_t> etcd_revision{0};  // 0 until an entry is applied
+  // Of the MVCC database. Both are 0 until an entry is applied.
+  std::atomic<int64_t> etcd_revision{0};
+  std::atomic<uint64_t> etcd_bytes{0};
   std::atomic<uint64_t> key_count{0};
   std::atomic<uint64_t> expiring_count{0};  // keys with a deadline
   std::atomic<uint64_t> first_deadline{0};  // 0: no key has one

@@ -48,7 +48,8 @@ void SpaceReclaimer::look(const storage::StoreStats& stats, Monotonic busy_at,
 
 bool SpaceReclaimer::compaction_due(const storage::StoreStats& stats, Monotonic busy_at) {
   const Monotonic now = clock_.monotonic();
-  const uint64_t revision = state_.revision.load();
+  // The size of etcd's keys changes with each write, and while a compaction removes them.
+  const uint64_t revision = state_.revision.load() + state_.etcd_bytes.load();
   if (std::exchange(revision_, revision) != revision) changed_at_ = now;
   const bool low = state_.refuses_writes();
   if (low) eager_until_ = now + kAfterLow;

@@ -210,7 +210,10 @@ Status WtStore::write_back_now() {
   complete_interrupted();
   std::optional<AppliedState> written;
   while (!written) {
-    const bool has_keys = set_.applied_state().key_count > 0;
+    constexpr uint64_t kFewBytes = 1 << 20;
+    const bool has_keys =
+        set_.applied_state().key_count > 0 ||
+        (options_.keyless_bytes != nullptr && *options_.keyless_bytes > kFewBytes);
     const Unwritten judged = set_.unwritten();
     if (Status fits = room_.check_for(judged, has_keys); !fits) return refuse(fits);
     set_.suspend_pauses(false);

@@ -363,6 +363,8 @@ struct StoreOptions {
   // If the disk has no room for a write-back, transactions only go on beyond the memory budget
   // while this is true, or null.
   const std::atomic<bool>* additions_stop = nullptr;
+  // About how much data the element rows hold that belongs to no key. May be null.
+  const std::atomic<uint64_t>* keyless_bytes = nullptr;
   // While this is false, not even a small write-back begins without room for its checkpoint. The
   // replay of the log would wait for it, and clients wait for the replay.
   const std::atomic<bool>* is_replayed = nullptr;

@@ -149,6 +149,22 @@ TEST_P(Etcd, FindsAnOldVersionOfAHotKeyInFewSteps) {
   }
 }
 
+TEST_P(Etcd, RefusesATransactionThatPassesAllKeysAgainAndAgain) {
+  for (int key = 0; key < 1000; ++key) put(fmt::format("k{}", key), "");
+  std::string compare;
+  grpc::MessageWriter(compare).number(1, 1).bytes(3, "k").bytes(64, "l");  // version > 0
+  std::string inner;
+  for (int count = 0; count < 60; ++count) grpc::MessageWriter(inner).nested(1, compare);
+  std::string op;
+  grpc::MessageWriter(op).nested(etcd::field::op::kTxn, inner);
+  std::string txn;
+  for (int count = 0; count < 60; ++count) grpc::MessageWriter(txn).nested(2, op);
+  for (const std::string_view command : {etcd::kTxn, etcd::kLongReadTxn}) {
+    EXPECT_TRUE(run_etcd(run, command, inner));
+    EXPECT_EQ(etcd::fault_in(run_etcd(run, command, txn).error().message), etcd::Fault::kTakesLong);
+  }
+}
+
 TEST_P(Etcd, CompactionLeavesOnlyWhatExists) {
   for (int round = 0; round < 3; ++round) {
     for (int key = 0; key < 50; ++key) put(fmt::format("k{}", key), std::string(5000, 'v'));

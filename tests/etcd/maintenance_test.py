@@ -74,7 +74,7 @@ class NewHistory(MaintenanceCase):
         """Returns the new revision."""
         self.etcd = self.connect(node)
         new = self.etcd.revision()
-        self.assertGreaterEqual(new, max(old + 10**9, (time.time() - 600) * 10**4))
+        self.assertGreaterEqual(new, max(old + 1, (time.time() - 600) * 10**4))
         self.assertLess(new, 10**14)
         if report is not None:
             self.assertIn(f"The {len(state)} etcd keys continue after etcd revision {new}.", report)

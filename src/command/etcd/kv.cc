@@ -23,6 +23,13 @@ using etcd::TxnRequest;
 constexpr UnixMillis kRemovalDelayMs = 10'000;
 constexpr UnixMillis kPhysicalRemovalDelayMs = 250;
 
+// Thousands of nested operations could each pass all keys, and hold up the node for hours.
+uint64_t txn_rows_max(const Reader& reader) {
+  constexpr uint64_t kPassesMax = 8;
+  constexpr uint64_t kRowsMin = 1 << 21;
+  return kRowsMin + kPassesMax * reader.state().keys;
+}
+
 Outcome check_revision(const Reader& reader, int64_t revision) {
   if (revision > reader.revision()) return Fault::kFutureRevision;
   return revision < reader.state().floor ? Outcome(Fault::kCompacted) : std::nullopt;
@@ -101,13 +108,23 @@ class TxnRun {
       : reader_(reader), writer_(writer), out_(out) {}
 
   Outcome run(const TxnRequest& txn) {
-    choose(txn);
+    if (!within_limit([&] { choose(txn); })) return Fault::kTakesLong;
     if (put_fault_ || range_fault_) return put_fault_ ? put_fault_ : range_fault_;
     apply(txn);
     return std::nullopt;
   }
 
  private:
+  // False if `read` has ended early. A transaction that only reads has its limit throughout.
+  bool within_limit(FunctionRef<void()> read) {
+    if (writer_ != nullptr) reader_.limit_rows(rows_left_);
+    read();
+    const bool is_whole = !reader_.is_exhausted();
+    rows_left_ = reader_.rows_left();
+    if (writer_ != nullptr) reader_.limit_rows(std::nullopt);
+    return is_whole;
+  }
+
   void choose(const TxnRequest& txn) {
     const bool succeeds = std::ranges::all_of(
         txn.compares, [this](const Compare& compare) { return holds(reader_, compare); });
@@ -144,7 +161,7 @@ class TxnRun {
   // Returns the field of its response.
   uint32_t apply_op(const Op& op) {
     if (const auto* range = std::get_if<etcd::RangeRequest>(&op.request)) {
-      respond_to_range(reader_, *range, out_);
+      if (!within_limit([&] { respond_to_range(reader_, *range, out_); })) out_.give_up();
       return etcd::field::op::kRange;
     }
     if (const auto* put = std::get_if<etcd::PutRequest>(&op.request)) {
@@ -164,6 +181,7 @@ class TxnRun {
   Responder& out_;
   std::vector<bool> path_;  // whether each transaction succeeds, in the order of execution
   size_t applied_ = 0;
+  uint64_t rows_left_ = txn_rows_max(reader_);
   Outcome put_fault_;  // it is reported before one of a range
   Outcome range_fault_;
 };
@@ -190,6 +208,7 @@ Outcome run_delete(Writer& writer, const etcd::DeleteRequest& request, Responder
 
 Outcome run_read_txn(Reader& reader, const TxnRequest& request, Responder& out) {
   if (etcd::traits_of(request).writes) return Fault::kMalformed;
+  reader.limit_rows(std::min(txn_rows_max(reader), reader.rows_left()));
   return TxnRun(reader, nullptr, out).run(request);
 }
 

@@ -23,7 +23,7 @@ class Responder {
 
   // False too once the body has become too large.
   bool is_wanted() const { return bytes_max_ > 0 && !is_too_large_; }
-  bool is_too_large() const { return is_too_large_; }
+  void give_up() { is_too_large_ = true; }
   // Whether the body and so much more fit. If not, the body is too large from now on.
   bool has_room(size_t working_bytes = 0);
 

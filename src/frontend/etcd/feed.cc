@@ -81,7 +81,7 @@ void Feed::read_from(EventId from) {
 
 void Feed::on_changes(const Reply& reply) {
   query_.reset();
-  if (!reply) pause_.once(kPauseAfterFailure);
+  if (!reply) on_failure(status_of(reply.error()));
   if (!reply || reading_->watches.empty()) return end_read(reading_->next);
   const Changes changes = Changes::decode(*reply).value();
   note_revision(changes.revision);
@@ -96,6 +96,11 @@ void Feed::on_changes(const Reply& reply) {
   if (changes.next.change != 0 && changes.compacted == 0) return read_from(changes.next);
   for (Topic* topic : topics_.matched()) deliver(*topic, changes);
   end_read(static_cast<int64_t>(changes.next.revision));
+}
+
+void Feed::on_failure(const grpc::Status& status) {
+  if (status.code == grpc::Code::kUnavailable) return pause_.once(kPauseAfterFailure);
+  while (!reading_->watches.empty()) reading_->watches.front()->watcher->on_failed(status);
 }
 
 // The messages are only made if a watch takes them, and then all watches of the topic share them.

@@ -23,7 +23,7 @@ struct Cohort {
   std::list<Watch*> watches = {};
 };
 
-// Owns watches. In these calls, it must not use the feed, except to ask it.
+// Owns watches. In these calls, it must not change the feed unless that is stated.
 class Watcher {
  public:
   virtual ~Watcher() = default;
@@ -33,6 +33,8 @@ class Watcher {
   virtual void on_events(Watch& watch, const std::vector<EventMessage>& messages) = 0;
   // The changes that the watch needs are gone. It is parked, and may be removed in this call.
   virtual void on_compacted(Watch& watch, int64_t floor) = 0;
+  // The changes cannot be read. It must remove all its watches.
+  virtual void on_failed(const grpc::Status& status) = 0;
   // After Feed::await_progress(). False: it goes on waiting.
   virtual bool on_progress() = 0;
 };
@@ -77,6 +79,7 @@ class Feed {
   Cohorts::iterator choose_cohort();
   void read_from(EventId from);
   void on_changes(const Reply& reply);
+  void on_failure(const grpc::Status& status);
   void deliver(Topic& topic, const Changes& changes);
   void end_read(int64_t next);
 

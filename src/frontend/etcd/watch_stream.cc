@@ -54,6 +54,7 @@ class WatchStream final : public Stream, private Watcher {
   bool takes_events(Watch& watch) override;
   void on_events(Watch& watch, const std::vector<EventMessage>& messages) override;
   void on_compacted(Watch& watch, int64_t floor) override;
+  void on_failed(const grpc::Status& status) override { end(status); }
   bool on_progress() override;
   void end(grpc::Status status) override;
 

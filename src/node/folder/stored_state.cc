@@ -115,6 +115,7 @@ Result<StoredState> open_stored_state(const DataFolder& folder, const Config& co
   if (care.disk_full) store_opening.disk_full = in_this_compartment(std::move(care.disk_full));
   store_opening.free_reserve = std::move(care.free_reserve);
   store_opening.additions_stop = care.additions_stop;
+  store_opening.keyless_bytes = care.keyless_bytes;
   store_opening.is_replayed = care.is_replayed;
   store_opening.watch = std::move(care.watch);
   const auto open_store = [&](const storage::WalRecovery& log) -> Status {

@@ -40,6 +40,7 @@ struct DiskCare {
   const std::atomic<bool>* disk_low = nullptr;
   const std::atomic<uint64_t>* disk_free_bytes = nullptr;
   const std::atomic<bool>* additions_stop = nullptr;
+  const std::atomic<uint64_t>* keyless_bytes = nullptr;
   const std::atomic<bool>* is_replayed = nullptr;
   storage::EngineWatch watch = {};
   bool rebuilds = false;  // the store is a stand-in (storage/store/stand_in_store.h)

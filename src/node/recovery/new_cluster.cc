@@ -39,14 +39,15 @@ Result<command::mvcc::State> stored_etcd_state(const storage::StoreOptions& opti
 }
 
 // Jumps ahead, and compacts there. Some clients keep only 14 digits of a revision, so this clock
-// counts tenths of milliseconds.
+// counts tenths of milliseconds. A revision ahead of the clock could be used again by a later
+// restore of an older backup, so the fixed jump is only for one that is ahead already.
 command::mvcc::State after_etcd_jump(command::mvcc::State state, UnixMillis now) {
-  constexpr int64_t kJumpMin = 1'000'000'000;
+  constexpr int64_t kJump = 1'000'000'000;
   constexpr int64_t kRevisionsPerMs = 10;
   constexpr UnixMillis kPlausibleTimeMax = storage::kFirstRevisionMax / 1000;
   const int64_t by_clock =
       now <= kPlausibleTimeMax ? static_cast<int64_t>(now) * kRevisionsPerMs : 0;
-  state.revision = std::max(state.revision + kJumpMin, by_clock);
+  state.revision = by_clock > state.revision ? by_clock : state.revision + kJump;
   state.floor = state.removable = state.revision;
   return state;
 }

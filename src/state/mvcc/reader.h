@@ -27,8 +27,13 @@ class Reader {
   const State& state() const { return state_; }
   int64_t revision() const { return state_.revision; }
 
-  // For reads: walks end early after so many rows, or when the keyspace has no steps left.
-  void limit_rows(uint64_t rows) { rows_left_ = rows; }
+  // Walks end early after so many rows, or when the keyspace has no steps left. There must be no
+  // limit while keys are changed.
+  void limit_rows(std::optional<uint64_t> rows) {
+    rows_left_ = rows;
+    is_exhausted_ = false;
+  }
+  uint64_t rows_left() const { return rows_left_.value_or(kNoLimit); }
   // Counts rows, and other work of that size, against both limits. False: stop.
   bool visit_rows(uint64_t rows = 1);
   bool is_exhausted() const { return is_exhausted_; }
