@@ -138,8 +138,9 @@ bool Meter::end_write(Keyspace& keys) {
   if (!metered_) return true;
   room_of_write_.reset();
   keys.cache_keeper().settle(keys);
-  if (counts_.growth > 0) {
-    const bool only_adds = counts_.is_addition || (counts_.extends && !counts_.removes);
+  if (counts_.growth > 0 && counts_.purpose != Purpose::kRemoval) {
+    const bool only_adds =
+        counts_.purpose == Purpose::kAddition || (counts_.extends && !counts_.removes);
     const uint64_t needed =
         static_cast<uint64_t>(counts_.growth) + history_.event_bytes() - event_bytes_;
     if (needed > (only_adds ? budget_->room() : budget_->room_with_spare())) return false;

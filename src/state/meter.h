@@ -59,8 +59,10 @@ class Meter : public storage::Transaction {
   virtual void begin_write();
   // Before each command of the write, also in a script. Only LegacyMeter cares which one it is.
   virtual void begin_command(const CommandSpec&, bool /*in_script*/) {}
-  // The write is an addition, although it may have erased rows of indexes and old changes.
-  void note_addition() { counts_.is_addition = true; }
+  // For the MVCC database, whose rows do not show this. An addition may erase old changes. A
+  // removal adds a small change for each key, and frees space only at a later compaction.
+  enum class Purpose : uint8_t { kUnknown, kAddition, kRemoval };
+  void note_purpose(Purpose purpose) { counts_.purpose = purpose; }
   // False: it does not fit.
   [[nodiscard]] virtual bool end_write(Keyspace& keys);
   // What the current write may still add, at most.
@@ -184,7 +186,7 @@ class Meter : public storage::Transaction {
     int64_t renewed = 0;   // bytes that were not counted as growth
     bool extends = false;  // a key is new, or a value is longer
     bool removes = false;
-    bool is_addition = false;
+    Purpose purpose = Purpose::kUnknown;
   };
   // A row that these counts include, so that changing it again and again counts once.
   struct Recent {

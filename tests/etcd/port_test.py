@@ -72,7 +72,9 @@ class Access(Case):
     def test_clients_get_no_more_than_the_default_user(self):
         self.start()
         self.etcd.put(b"k", b"v")
-        self.redis.call("ACL", "SETUSER", "default", "-@write")
+        self.redis.call("ACL", "SETUSER", "default", "-@read")
+        self.assert_fails(DENIED, self.etcd.put, b"k", prev_kv=True)
+        self.redis.call("ACL", "SETUSER", "default", "+@all", "-@write")
         self.assert_fails(DENIED, self.etcd.put, b"k")
         self.assertEqual(self.etcd.contents(), {b"k": b"v"})
         with self.etcd.watch() as watch:
@@ -94,6 +96,8 @@ class Access(Case):
                 self.assertIn("server.protected_mode", refusal.text)
             self.redis.call("CONFIG", "SET", "protected-mode", "no")
             self.assertEqual(stranger.put(b"k").header.revision, 2)
+            self.redis.call("CONFIG", "SET", "protected-mode", "yes")
+            self.assertEqual(stranger.outcome("Put", key=b"k").code, etcd.PERMISSION_DENIED)
 
 
 class RedisClients(Case):
@@ -179,7 +183,12 @@ class Operations(Case):
     def test_calls_need_the_feature_level(self):
         port = harness.free_port()
         arguments = ["--etcd.port", str(port), "--raft.hold-feature-level", "yes"]
-        with harness.running("kvorum", *arguments), etcd.Client(port) as client:
+        server = self.enterContext(harness.running("kvorum", *arguments, "--etcd.database", "16"))
+        self.redis = self.enterContext(server.client())
+        self.redis.call("SELECT", 16)
+        self.redis.call("MULTI")
+        self.assert_refused("feature level 12", "GET", "k")
+        with etcd.Client(port) as client:
             refusal = client.outcome("Put", key=b"k")
         self.assertEqual(refusal.code, etcd.UNAVAILABLE)
         self.assertIn("feature level 12", refusal.text)

@@ -7,7 +7,7 @@ import re
 import unittest
 
 from tests.clients import harness
-from tests.cluster.disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts
+from tests.cluster.disk_full_test import ARGUMENTS, SmallDisk, run_with_own_mounts, take_all_room
 from tests.etcd import client as etcd
 from tests.etcd import servers
 
@@ -85,6 +85,48 @@ class Sizes(unittest.TestCase):
                 received[response.watch_id] += [event.kv.mod_revision for event in response.events]
         self.assertEqual(response.header.revision, revisions[-1])
         self.assertEqual(received, {each: revisions[at:] for at, each in enumerate(revisions)})
+
+    def test_overlapping_watches_and_huge_bounds_hold_up_nobody(self):
+        self.start(*ARGUMENTS)
+        keys = [b"k%04d" % number for number in range(3000)]
+        put_all(self.client, keys)
+        crowd, huge, plain = (self.enterContext(self.client.watch()) for _ in range(3))
+        ends = [b"l%04d" % number for number in range(harness.sized(150, 5000))]
+        for end in ends:
+            crowd.create(b"k", end)
+        self.assertTrue(all(crowd.receive().created for _ in ends))
+        self.client.delete(b"k", b"l")
+        for _ in ends:
+            self.assertEqual([event.kv.key for event in crowd.receive().events], keys)
+        crowd.close()
+        for number in range(6):
+            huge.create(b"x%d" % number + VALUE[:900_000], b"y" + VALUE[:900_000])
+            self.assertTrue(huge.receive().created)
+        plain.create(b"k")
+        self.assertTrue(plain.receive().created)
+        self.client.put(b"k")
+        self.assertEqual(len(plain.events(1)), 1)
+
+    def test_keys_can_be_deleted_when_another_file_fills_the_disk(self):
+        disk = self.enterContext(SmallDisk())
+        port = harness.free_port()
+        arguments = ["--etcd.port", str(port), *ARGUMENTS]
+        server = self.enterContext(harness.running("kvorum", *arguments, parent=disk))
+        client = self.enterContext(etcd.Client(port))
+        for number in range(60):
+            client.put(b"k%02d" % number, VALUE)
+        with server.client() as redis:
+            redis.call("SAVE")
+        take_all_room(disk / "ballast", server)
+
+        def succeeds(method, **fields):
+            return lambda: not isinstance(client.outcome(method, **fields), etcd.Failure)
+
+        harness.wait_until(lambda: client.call("Alarm").alarms, "the alarm", pause=0.05)
+        harness.wait_until(succeeds("DeleteRange", key=b"k01", range_end=b"l"), "the deletion")
+        client.compact(client.revision(), physical=True)
+        harness.wait_until(succeeds("Put", key=b"new", value=VALUE), "room", pause=0.05)
+        self.assertEqual(set(client.contents()), {b"k00", b"new"})
 
     def test_a_full_disk_keeps_leases_and_recovers_by_compaction(self):
         disk = self.enterContext(SmallDisk())

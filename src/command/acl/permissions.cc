@@ -87,10 +87,18 @@ std::optional<Denial> check_sort_options(const Patterns& allowed, const CommandS
   return std::nullopt;
 }
 
+// The writes of etcd's API can return any values.
+bool allows_etcd_reply(const Selector& selector, const CommandSpec& spec) {
+  if (!has_flag(spec, kFlagEtcd) || !is_write(spec)) return true;
+  CommandSpec as_read = spec;
+  as_read.flags = kFlagReadOnly | (spec.flags & kFlagFast);
+  return allows_command(selector, as_read, {});
+}
+
 std::optional<Denial> check_selector(const Selector& selector, const CommandSpec& spec, Args args,
                                      SelectedDatabase database) {
   if (auto denial = check_databases(selector, spec, args, database)) return denial;
-  if (!allows_command(selector, spec, args))
+  if (!allows_command(selector, spec, args) || !allows_etcd_reply(selector, spec))
     return Denial{Reason::kCommand, std::string(spec.name)};
   if (auto denial = check_keys(selector.keys, spec, args)) return denial;
   if (auto denial = check_channels(selector.channels, spec, args)) return denial;

@@ -10,6 +10,7 @@ namespace {
 constexpr std::chrono::milliseconds kPauseAfterFailure{50};
 // The node compares each change with each range of a query. With more, it returns all changes.
 constexpr size_t kQueriedRangesMax = 32;
+constexpr size_t kQueriedRangeBytesMax = 16 << 10;
 
 }  // namespace
 
@@ -70,12 +71,17 @@ void Feed::advance() {
 
 void Feed::read_from(EventId from) {
   ChangesQuery query{from, reads_through_, topics_.any_wants_previous()};
-  const auto add = [&query](const Topic& topic) { query.ranges.push_back(topic.key.range()); };
+  size_t bytes = 0;
+  const auto add = [&](const Topic& topic) {
+    query.ranges.push_back(topic.key.range());
+    bytes += topic.key.key.size() + topic.key.end.size();
+  };
   if (reading_->watches.size() <= kQueriedRangesMax) {
     for (const Watch* watch : reading_->watches) add(*watch->topic);
   } else if (topics_.size() <= kQueriedRangesMax) {
     topics_.for_each(add);
   }
+  if (bytes > kQueriedRangeBytesMax) query.ranges.clear();
   query_ = link_->ask(kChanges, query.encode(), [this](const Reply& reply) { on_changes(reply); });
 }
 
@@ -83,19 +89,31 @@ void Feed::on_changes(const Reply& reply) {
   query_.reset();
   if (!reply) on_failure(status_of(reply.error()));
   if (!reply || reading_->watches.empty()) return end_read(reading_->next);
-  const Changes changes = Changes::decode(*reply).value();
+  Changes changes = Changes::decode(*reply).value();
   note_revision(changes.revision);
   while (changes.compacted != 0 && !reading_->watches.empty()) {
     Watch& watch = *reading_->watches.front();
     park(watch);
     watch.watcher->on_compacted(watch, changes.compacted);
   }
-  is_within_revision_ |= changes.next.change != 0;
   topics_.match(changes);
-  if (is_within_revision_) topics_.refer_to_matches(changes);
+  is_within_revision_ |= changes.next.change != 0;
+  if (is_within_revision_) {
+    topics_.refer_to_matches(changes);
+    topics_.shed([this](Topic& topic) { postpone(topic); });
+  }
   if (changes.next.change != 0 && changes.compacted == 0) return read_from(changes.next);
   for (Topic* topic : topics_.matched()) deliver(*topic, changes);
   end_read(static_cast<int64_t>(changes.next.revision));
+}
+
+// Its watches get the revision from a later read.
+void Feed::postpone(Topic& topic) {
+  for (Watch* watch : topic.watches) {
+    if (watch->cohort != reading_.get()) continue;
+    park(*watch);
+    resume(*watch);
+  }
 }
 
 void Feed::on_failure(const grpc::Status& status) {

@@ -79,6 +79,7 @@ class Feed {
   Cohorts::iterator choose_cohort();
   void read_from(EventId from);
   void on_changes(const Reply& reply);
+  void postpone(Topic& topic);
   void on_failure(const grpc::Status& status);
   void deliver(Topic& topic, const Changes& changes);
   void end_read(int64_t next);

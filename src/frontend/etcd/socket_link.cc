@@ -45,8 +45,7 @@ void SocketLink::on_reply(const resp::Value& value) {
   } else {
     const client::Error error = client::classify(value.text);
     // The node has turned the connection away, which answers all its queries.
-    if (error.kind == client::ErrorKind::kProtectedMode ||
-        error.kind == client::ErrorKind::kTooManyClients) {
+    if (error.kind == client::ErrorKind::kTooManyClients) {
       link_.close();
       on_link_lost(error);
     }

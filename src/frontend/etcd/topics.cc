@@ -13,6 +13,11 @@ namespace {
 // As in etcd, a fragment with several events is shorter than the longest request.
 constexpr uint64_t kFragmentEventBytesMax = kMessageBytesMax - 64;
 
+// Of one read. Other calls wait meanwhile.
+constexpr size_t kMatchesMax = 1 << 18;
+// Of the messages for one large revision.
+constexpr size_t kReferredBytesMax = 16 << 20;
+
 KeyBounds bounds_of(const TopicKey& topic) {
   if (topic.end.empty()) return {topic.key, topic.key + '\0'};
   return {topic.key, topic.end == KeyRange::kNoEnd ? std::string() : topic.end};
@@ -47,6 +52,12 @@ const std::vector<EventMessage>& Topic::messages(const Changes& changes) {
   return messages_;
 }
 
+size_t Topic::held_bytes() const {
+  size_t bytes = 0;
+  for (const EventMessage& message : messages_) bytes += message.events->held_bytes();
+  return bytes;
+}
+
 void Topic::forget_events() {
   matches_ = {};
   messages_.clear();
@@ -73,14 +84,32 @@ void Topics::for_each(FunctionRef<void(const Topic&)> visit) const {
   for (const auto& [key, topic] : topics_) visit(*topic);
 }
 
-void Topics::match(const Changes& changes) {
+void Topics::match(Changes& changes) {
+  size_t matches = 0;
   for (uint32_t position = 0; position < changes.changes.size(); ++position) {
     const Changes::Change& change = changes.changes[position];
+    if (matches > kMatchesMax) {
+      changes.next = change.id;
+      return changes.changes.resize(position);
+    }
     ranges_.for_each_match(0, change.key, [&](Topic& topic) {
-      if (change.is_delete ? topic.key.no_delete : topic.key.no_put) return;
+      ++matches;
+      if (topic.is_shed_ || (change.is_delete ? topic.key.no_delete : topic.key.no_put)) return;
       if (!std::exchange(topic.is_matched_, true)) matched_.push_back(&topic);
       topic.matches_.push_back(position);
     });
+  }
+}
+
+void Topics::shed(FunctionRef<void(Topic&)> given_up) {
+  size_t bytes = 0;
+  for (Topic* topic : matched_) {
+    if (bytes <= kReferredBytesMax) {
+      bytes += topic->held_bytes();
+    } else if (!std::exchange(topic->is_shed_, true)) {
+      topic->forget_events();
+      given_up(*topic);
+    }
   }
 }
 
@@ -90,7 +119,7 @@ void Topics::refer_to_matches(const Changes& changes) {
 
 void Topics::forget_matches() {
   for (Topic* topic : matched_) {
-    topic->is_matched_ = false;
+    topic->is_matched_ = topic->is_shed_ = false;
     topic->forget_events();
   }
   matched_.clear();

@@ -49,8 +49,10 @@ class Topic {
   friend class Topics;
 
   void append_matches(const Changes& changes, bool only_refers);
+  size_t held_bytes() const;
 
   bool is_matched_ = false;
+  bool is_shed_ = false;           // until Topics::forget_matches()
   std::vector<uint32_t> matches_;  // positions in Changes::changes
   std::vector<EventMessage> messages_;
 };
@@ -65,9 +67,12 @@ class Topics {
   bool any_wants_previous() const { return wanting_previous_ > 0; }
   void for_each(FunctionRef<void(const Topic&)> visit) const;
 
-  void match(const Changes& changes);
+  // If that would take long, it cuts `changes` short.
+  void match(Changes& changes);
   // For a part of a large revision: the messages name its changes, because the part does not stay.
   void refer_to_matches(const Changes& changes);
+  // Once the messages take too much memory, it gives up those of some topics, but never of all.
+  void shed(FunctionRef<void(Topic&)> given_up);
   // The topics with matches since forget_matches().
   const std::vector<Topic*>& matched() const { return matched_; }
   void forget_matches();

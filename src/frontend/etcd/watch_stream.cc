@@ -20,6 +20,7 @@ constexpr int64_t kNoWatch = -1;
 constexpr uint64_t kEventBacklogBytesMax = 1 << 20;
 // About what a watch takes here and in the feed, besides its keys.
 constexpr size_t kWatchBytes = 512;
+constexpr size_t kCompactedIdBytes = 48;
 constexpr size_t kProgressRequestsMax = 1024;
 
 class WatchStream final : public Stream, private Watcher {
@@ -34,7 +35,9 @@ class WatchStream final : public Stream, private Watcher {
   // As in etcd, the watches go on.
   void on_input_end() override {}
   void on_drained() override;
-  size_t held_bytes() const override { return held_bytes_ + outbox_.held_bytes(); }
+  size_t held_bytes() const override {
+    return held_bytes_ + compacted_.size() * kCompactedIdBytes + outbox_.held_bytes();
+  }
   void tick(bool has_leader) override;
 
  private:

@@ -11,6 +11,7 @@
 #include "net/connection_set.h"
 #include "replica/raft_stage.h"
 #include "server/client/cluster/cluster_share.h"
+#include "server/client/dispatch/protected_mode.h"
 #include "server/client/dispatch/request_processor.h"
 #include "server/client/introspection/client_lines.h"
 #include "server/client/introspection/slow_notes.h"
@@ -24,24 +25,6 @@ constexpr std::chrono::milliseconds kHousekeepingPeriod{100};
 // Each session is looked after once in this many periods: to look at ten thousand takes
 // milliseconds.
 constexpr size_t kHousekeepingRound = 10;
-
-constexpr std::string_view kProtected =
-    "-DENIED kvorum is running in protected mode because protected-mode is on and no password is "
-    "set. In this mode connections are only accepted from the loopback interface. To connect from "
-    "other machines set a password (requirepass), or switch protected-mode off with CONFIG SET "
-    "protected-mode no from a connection on this machine, or in the configuration file.\r\n";
-constexpr std::string_view kOnlyUnixSocket =
-    "-DENIED this node serves clients only on its Unix socket, whose permissions do not protect "
-    "this port. To use this port, set a password (requirepass).\r\n";
-
-// While the default user needs no password, the socket's permissions are the only protection.
-bool bypasses_unix_socket(const Session& session, const Config& config) {
-  const bool is_relayed =
-      session.port->relays_http || (session.port->relays_etcd && !session.port->of_node);
-  return is_relayed && config.server.port == 0 && config.tls.port == 0 &&
-         !config.server.unix_socket.empty() && session.account->is_open() &&
-         !is_unix_socket(session.info.address);
-}
 
 }  // namespace
 
@@ -260,9 +243,11 @@ void ClientLoop::handle(Accepted& message) {
   if (message.relayed) connection.stand_in_for(std::move(message.relayed));
   Session& session = add_session(std::move(client), connection, message.session_id, *message.port);
   session.no_evict = message.port->prepares;
-  const bool bypasses = bypasses_unix_socket(session, config());
-  if (!bypasses && !is_protected(session)) return;
-  connection.out().append(bypasses ? kOnlyUnixSocket : kProtected);
+  if (message.port->relays_etcd) return;  // the dispatcher judges each of its commands
+  const std::string_view refusal =
+      refusal_of_stranger(session, config(), users_.find(command::acl::kDefaultUser)->is_open());
+  if (refusal.empty()) return;
+  resp::ReplyWriter(connection.out(), session.protocol).error(refusal);
   ++context_.stats.connections_rejected;
   session.close_when_flushed();
 }
@@ -300,12 +285,6 @@ Session& ClientLoop::add_local(std::shared_ptr<net::LocalPeer> peer, uint64_t se
   net::Connection& connection = events().connections().add(std::move(peer), *client);
   context_.loops.clients().fetch_add(1);
   return add_session(std::move(client), connection, session_id, kDataPort);
-}
-
-// From clients of other machines.
-bool ClientLoop::is_protected(const Session& session) const {
-  return config().server.protected_mode && users_.find(command::acl::kDefaultUser)->is_open() &&
-         session.account->is_open() && !session.connection->peer_is_loopback();
 }
 
 void ClientLoop::reset(Session& session) {

@@ -141,7 +141,6 @@ class ClientLoop final : public Stage,
   bool on_input_end(Session& session);
   void on_drained(Session& session);
   void on_closed(Session& session);
-  bool is_protected(const Session& session) const;
 
   void finish_turn();
   void report_activity();

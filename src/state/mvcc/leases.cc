@@ -67,7 +67,7 @@ Lease grant_lease(Keyspace& keys, int64_t id, int64_t ttl_s) {
   const Lease lease =
       fresh_lease(keys, id != 0 ? id : unused_lease_id(keys), std::max(ttl_s, kLeaseTtlMinSeconds));
   store_lease(keys, lease);
-  if (Meter* meter = keys.script().meter) meter->note_addition();
+  if (Meter* meter = keys.script().meter) meter->note_purpose(Meter::Purpose::kAddition);
   return lease;
 }
 

@@ -63,6 +63,7 @@ void Writer::put(std::string_view key, const std::optional<Record>& old, std::st
   record.lease = lease;
   record.value_bytes = value.size();
   append(kKeys, key, record, value);
+  has_put_ = true;
   if (!old) ranks().changed(key, 1, ++state_.keys);
   const int64_t old_lease = old ? old->lease : 0;
   if (old_lease == lease) return;
@@ -93,7 +94,6 @@ uint64_t Writer::remove_each(FunctionRef<void(FunctionRef<bool(std::string_view 
       if (old->lease != 0) body_.erase(kLeasedKeys, lease_key(old->lease, each.key));
       append(kDeleted, each.key, deletion, {});
       --state_.keys;
-      removes_ = true;
     }
     if (!portion.empty()) ranks().changed(portion, state_.keys);
   }
@@ -122,7 +122,8 @@ void Writer::finish() {
   if (state_.has_rows_to_remove()) remove_replaced(body_, state_, uint64_t{2} * changes_);
   body_.put(kState, {}, state_.encode());
   Meter* const meter = body_.keys().script().meter;
-  if (meter != nullptr && !removes_) meter->note_addition();
+  if (meter == nullptr) return;
+  meter->note_purpose(has_put_ ? Meter::Purpose::kAddition : Meter::Purpose::kRemoval);
 }
 
 }  // namespace kvorum::command::mvcc

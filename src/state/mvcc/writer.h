@@ -35,7 +35,7 @@ class Writer : public Reader {
 
   const Cause cause_;
   uint32_t changes_ = 0;
-  bool removes_ = false;
+  bool has_put_ = false;
   std::string row_;
 };
 

@@ -7,6 +7,7 @@
 #include "base/logger.h"
 #include "command/etcd/redis_view.h"
 #include "replica/members/feature_levels.h"
+#include "server/client/dispatch/protected_mode.h"
 #include "server/client/dispatch/transaction_reads.h"
 #include "server/client/introspection/monitors.h"
 #include "server/client/text.h"
@@ -140,9 +141,11 @@ Verdict Dispatcher::run(Session& session, command::Args args) {
   if (const auto held = hold_watch(session, call)) return *held;
   if (const auto held = gate_.admit(session, call)) return *held;
   const uint32_t database = database_of(session);
-  if (shows_etcd(node_.settings.started(), database) && !redirect_to_etcd(session, call)) {
-    session.watched.refused |= call.is(Role::kWatch);
-    return answers_.refuse(session, call, command::mvcc::kNotInView);
+  if (shows_etcd(node_.settings.started(), database)) {
+    if (const std::string error = redirect_to_etcd(session, call); !error.empty()) {
+      session.watched.refused |= call.is(Role::kWatch);
+      return answers_.refuse(session, call, error);
+    }
   }
   call.args = qualified_.set(*call.spec, call.args, database);
   if (serves_data && paused(session, call)) return wait_while_paused(session, call);
@@ -180,6 +183,11 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   if (!error.empty()) return error;
   const CommandSpec& spec = *call.spec;
   if (gate_.needs_login(session, call)) return std::string(kLoginRequired);
+  // Such a link also carries the calls of clients that connect later.
+  if (session.port->relays_etcd) {
+    const std::string_view denied = refusal_of_stranger(session, context_.config(), true);
+    if (!denied.empty()) return std::string(denied);
+  }
   const replica::Loading& loading = node_.state.loading;
   const bool replays = loading.active() && !waits_without_deadline(session, call);
   if ((replays || (loading.prepares() && !session.port->prepares)) &&
@@ -231,17 +239,19 @@ std::optional<Verdict> Dispatcher::hold_watch(Session& session, const Call& call
   return gate_.await_users(session, call);
 }
 
-// False: the command concerns keys, and the view of etcd's keys cannot serve it.
-bool Dispatcher::redirect_to_etcd(const Session& session, Call& call) {
-  if (is_local(*call.spec)) {
-    return !reads_store(*call.spec) && !call.is(Role::kWatch) &&
-           !subscribes_to(is_watch_channel, session, call);
+// Returns an error if the command concerns keys, and the view of etcd's keys cannot serve it.
+std::string Dispatcher::redirect_to_etcd(const Session& session, Call& call) {
+  if (is_local(*call.spec) && !reads_store(*call.spec) && !call.is(Role::kWatch) &&
+      !subscribes_to(is_watch_channel, session, call)) {
+    return {};
   }
-  if (!command::mvcc::is_in_view(*call.spec) || session.tracking != nullptr) return false;
+  if (!command::mvcc::is_in_view(*call.spec) || session.tracking != nullptr) {
+    return std::string(command::mvcc::kNotInView);
+  }
   redirected_.assign(1, command::mvcc::kRedisView);
   redirected_.insert(redirected_.end(), call.args.begin(), call.args.end());
   call = {node_.table.find(redirected_), redirected_};
-  return true;
+  return replica::level_refusal(*call.spec, call.args, node_.state);
 }
 
 bool Dispatcher::paused(const Session& session, const Call& call) const {

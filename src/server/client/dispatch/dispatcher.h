@@ -31,7 +31,8 @@ class Dispatcher {
   };
   Dispatcher(LoopContext& context, Answers& answers, Admission& admission, UserGate& gate,
              Monitors& monitors, MoveChains& moves, const Routes& routes)
-      : node_(context.node),
+      : context_(context),
+        node_(context.node),
         stats_(context.stats),
         answers_(answers),
         admission_(admission),
@@ -51,7 +52,7 @@ class Dispatcher {
   std::string refusal(const Session& session, const Call& call) const;
   bool waits_without_deadline(const Session& session, const Call& call) const;
   std::optional<Verdict> hold_watch(Session& session, const Call& call);
-  bool redirect_to_etcd(const Session& session, Call& call);
+  std::string redirect_to_etcd(const Session& session, Call& call);
   bool paused(const Session& session, const Call& call) const;
   bool pauses_as_write(const Call& call) const;
   Verdict wait_while_paused(Session& session, const Call& call);
@@ -62,6 +63,7 @@ class Dispatcher {
   Verdict run_local(Session& session, const Call& call);
   void after_command(Session& session, const Call& call);
 
+  const LoopContext& context_;
   NodeServices& node_;
   LoopStats& stats_;
   Answers& answers_;
