@@ -1,6 +1,6 @@
 file(GLOB fleet CONFIGURE_DEPENDS fleet/*.cc)
 kvorum_module(sim_fleet SOURCES world.cc ${fleet} DEPENDS kvorum_identity)
-file(GLOB parts CONFIGURE_DEPENDS cache/*.cc clients/*.cc cluster/*.cc)
+file(GLOB parts CONFIGURE_DEPENDS cache/*.cc clients/*.cc cluster/*.cc etcd/*.cc)
 kvorum_module(sim
   SOURCES campaign.cc faults.cc incidents.cc judge.cc simulation.cc sites.cc ${parts}
   DEPENDS sim_fleet kvorum_node kvorum_fault_file_system command_testing

@@ -6,10 +6,11 @@ std::optional<std::string> failure_of(const SimulationOptions& options, Simulati
   try {
     sum.add(Simulation(options).run());
   } catch (const Violation& violation) {
-    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}{}{}",
+    return fmt::format("{}\nagain with: sim_run --trace --seed {} --replicas {}{}{}{}",
                        violation.what(), options.seed, options.replicas,
                        options.working_set_percent == 100 ? " --working-sets" : "",
-                       options.hazards.eviction ? " --with eviction" : "");
+                       options.hazards.eviction ? " --with eviction" : "",
+                       options.hazards.etcd ? " --with etcd" : "");
   }
   return std::nullopt;
 }
@@ -24,11 +25,13 @@ std::string describe(const SimulationReport& sum, uint64_t runs, double seconds)
       "{} runs in {:.1f} s, {:.1f} million messages a minute: {} messages, {} events, {} nodes, {} "
       "elections, {} crashes, {} snapshots, {} batches acknowledged, {} not, {} reads, "
       "{} write-backs, {} crashes within them, {} replies in {} runs with client loops, {} "
-      "evictions, {} cache hits",
+      "evictions, {} cache hits; etcd: {} responses, {} old reads, {} ends of leases, {} events, "
+      "{} progress marks, {} compacted watches",
       runs, seconds, static_cast<double>(sum.messages) * 60 / seconds / 1e6, sum.messages,
       sum.events, sum.nodes, sum.elections, sum.crashes, sum.snapshots, sum.acknowledged,
       sum.errors, sum.reads, sum.working.write_backs, sum.working.crashes, sum.loop_replies,
-      sum.runs_with_loops, sum.evictions, sum.cache_hits);
+      sum.runs_with_loops, sum.evictions, sum.cache_hits, sum.etcd.responses, sum.etcd.old_reads,
+      sum.etcd.lease_ends, sum.etcd.events, sum.etcd.progress, sum.etcd.compacted_watches);
 }
 
 }  // namespace kvorum::sim

@@ -22,7 +22,8 @@ constexpr std::string_view kUsage =
     "  --mutation  with a deliberate bug (cluster/mutation.h, fleet/disasters.h)\n"
     "  --with, --without   a hazard: rollbacks, wrong_clocks, unequal_options, hanging_disks,\n"
     "              low_disks, old_folders, founding, wiped_disks, moves,\n"
-    "              wrong_states, scripts, changed_timeouts, sites, client_loops, eviction, or all\n"
+    "              wrong_states, scripts, changed_timeouts, sites, client_loops, eviction,\n"
+    "              etcd, or all\n"
     "  --working-sets   in every seed, not only in a fifth\n"
     "  --replicas  this many at a second site, in every seed\n"
     "  --fleet     machines that found, join and take over clusters, instead of one cluster\n"
@@ -49,6 +50,7 @@ constexpr std::array kHazards = {
     HazardName{&Hazards::sites, "sites"},
     HazardName{&Hazards::client_loops, "client_loops"},
     HazardName{&Hazards::eviction, "eviction"},
+    HazardName{&Hazards::etcd, "etcd"},
 };
 
 bool set_hazard(Hazards& hazards, std::string_view name, bool on) {

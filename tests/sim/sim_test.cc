@@ -47,7 +47,7 @@ TEST(Fleets, NeverGoOnAsTwoClustersUnnoticed) {
 }
 
 TEST(Simulation, KeepsEveryPromise) {
-  const std::chrono::milliseconds time = time_for_new_seeds() * 4 / 5;
+  const std::chrono::milliseconds time = time_for_new_seeds() * 3 / 5;
   const auto begin = Clock::now();
   SimulationOptions options;
   options.seed = new_seed();
@@ -106,6 +106,28 @@ TEST(Simulation, KeepsEveryPromiseBesideACache) {
   uint64_t runs = 0;
   for (options.seed = new_seed(); Clock::now() < end || (!saw_everything() && runs < 40);
        ++runs, ++options.seed) {
+    const std::optional<std::string> failure = failure_of(options, sum);
+    ASSERT_FALSE(failure) << *failure;
+  }
+  const std::chrono::duration<double> elapsed = Clock::now() - begin;
+  fmt::print("{}\n", describe(sum, runs, elapsed.count()));
+  EXPECT_TRUE(saw_everything());
+}
+
+TEST(Simulation, KeepsEveryPromiseOfEtcd) {
+  const auto begin = Clock::now();
+  SimulationOptions options;
+  options.hazards.etcd = true;
+  SimulationReport sum;
+  const auto saw_everything = [&etcd = sum.etcd] {
+    return etcd.old_reads > 0 && etcd.lease_ends > 0 && etcd.events > 0 && etcd.progress > 0 &&
+           etcd.compacted_watches > 0;
+  };
+  const auto end = begin + time_for_new_seeds() / 5;
+  uint64_t runs = 0;
+  for (options.seed = new_seed(); Clock::now() < end || (!saw_everything() && runs < 40);
+       ++runs, ++options.seed) {
+    options.working_set_percent = runs % 2 == 0 ? 100 : SimulationOptions().working_set_percent;
     const std::optional<std::string> failure = failure_of(options, sum);
     ASSERT_FALSE(failure) << *failure;
   }

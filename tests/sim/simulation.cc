@@ -10,6 +10,7 @@
 #include "tests/sim/clients/resp_clients.h"
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/mutated_commands.h"
+#include "tests/sim/etcd/clients.h"
 
 namespace kvorum::sim {
 
@@ -34,9 +35,15 @@ raft::Member member(NodeId id) {
   return {id, fmt::format("n{}:1", id), fmt::format("n{}:2", id)};
 }
 
+bool runs_etcd(const SimulationOptions& options) {
+  if (options.hazards.etcd) return true;
+  return options.mutation != Mutation::kNone &&
+         std::ranges::find(kMutations, options.mutation, &MutationName::mutation)->needs_etcd;
+}
+
 // From a stream of its own, so that the runs without loops do not depend on it.
 bool runs_client_loops(const SimulationOptions& options) {
-  if (options.hazards.eviction) return true;
+  if (options.hazards.eviction || runs_etcd(options)) return true;
   if (options.mutation != Mutation::kNone) {
     return std::ranges::find(kMutations, options.mutation, &MutationName::mutation)->needs_loops;
   }
@@ -45,6 +52,15 @@ bool runs_client_loops(const SimulationOptions& options) {
 }
 
 }  // namespace
+
+void EtcdCounts::add(const EtcdCounts& other) {
+  responses += other.responses;
+  old_reads += other.old_reads;
+  lease_ends += other.lease_ends;
+  events += other.events;
+  progress += other.progress;
+  compacted_watches += other.compacted_watches;
+}
 
 void SimulationReport::add(const SimulationReport& other) {
   events += other.events;
@@ -64,6 +80,7 @@ void SimulationReport::add(const SimulationReport& other) {
   cache_changes_told += other.cache_changes_told;
   cache_losses += other.cache_losses;
   working.add(other.working);
+  etcd.add(other.etcd);
 }
 
 Simulation::Simulation(const SimulationOptions& options)
@@ -84,6 +101,7 @@ Simulation::Simulation(const SimulationOptions& options)
   incidents_ = std::make_unique<Incidents>(*this);
   watchers_ = std::make_unique<Watchers>(*this);
   if (options.hazards.eviction) cache_clients_ = std::make_unique<CacheClients>(*this);
+  if (runs_etcd(options)) etcd_clients_ = std::make_unique<EtcdClients>(*this);
 }
 
 Simulation::~Simulation() = default;
@@ -109,7 +127,8 @@ void Simulation::choose_options() {
   stage.change_timeout = std::chrono::milliseconds(2000);
   stage.expire_batch_max = kExpireBatchMin;
   // No key has this prefix, so the checkers see whether the grace disturbs any other deadline.
-  stage.grace = std::chrono::seconds(10);
+  // etcd's leases get the grace too, and must still end within a run.
+  stage.grace = std::chrono::seconds(runs_etcd(options_) ? EtcdLeases::kTtlSeconds : 10);
   stage.grace_prefixes = {"services/"};
   stage.history_bytes_max = world_.one_in(4) ? 0 : world_.chance(50) ? 2000 : 1 << 20;
   stage.history_age_max_ms = world_.one_in(4) ? 500 : 0;
@@ -181,6 +200,7 @@ void Simulation::first_nodes() {
   // Often the level rises while commands arrive, and sometimes from below the floor.
   if (!world_.one_in(8))
     configuration.level = world_.chance(50) ? kFeatureLevelFloor : kFeatureLevelMax;
+  if (etcd_clients_) configuration.level = kFeatureLevelMax;
   for (uint64_t id = 1; id <= voters; ++id) {
     configuration.voters.emplace_back(id);
     configuration.members.push_back(member(NodeId(id)));
@@ -314,6 +334,7 @@ SimulationReport Simulation::run_phases() {
   watchers_->start();
   if (resp_clients_) resp_clients_->start();
   if (cache_clients_) cache_clients_->start();
+  if (etcd_clients_) etcd_clients_->start();
   world_.run_until(kFaultTime);
   end_faults();
   world_.run_until(world_.now() + kSettleTime);
@@ -331,6 +352,7 @@ SimulationReport Simulation::run_phases() {
   loaded_ = false;
   if (resp_clients_) resp_clients_->finish();
   if (cache_clients_) cache_clients_->finish();
+  if (etcd_clients_) etcd_clients_->finish();
   world_.run_until(world_.now() + kAnswerTime);
   // A key may be expiring at this moment.
   for (int i = 0; i < 20 && !(members_stand_together() && watchers_->know_everything()); ++i) {
@@ -367,6 +389,7 @@ bool Simulation::members_stand_together() {
 void Simulation::check_recovered() {
   Node* chief = leader();
   if (chief != nullptr && resp_clients_) resp_clients_->check_final_state(*chief);
+  if (etcd_clients_) etcd_clients_->check_revisions();
   if (!options_.liveness) {
     if (chief != nullptr) writes_->check_final_state(*chief);
     return;
@@ -395,6 +418,7 @@ void Simulation::check_recovered() {
   }
   watchers_->check_final_state();
   if (cache_clients_) cache_clients_->check_final_state();
+  if (etcd_clients_) etcd_clients_->check_leases(*chief);
 }
 
 SimulationReport Simulation::report() {
@@ -412,6 +436,7 @@ SimulationReport Simulation::report() {
   report.runs_with_loops = resp_clients_ ? 1 : 0;
   report.loop_replies = resp_clients_ ? resp_clients_->replies() : 0;
   report.working = working_counts_;
+  report.etcd = etcd_counts_;
   if (cache_clients_) cache_clients_->add_to(report);
   return report;
 }

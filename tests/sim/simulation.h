@@ -27,6 +27,7 @@
 namespace kvorum::sim {
 
 class CacheClients;
+class EtcdClients;
 class RespClients;
 
 // Faults besides losses, crashes and slowness.
@@ -49,6 +50,8 @@ struct Hazards {
   bool client_loops = true;
   // A database is a cache; implies client loops. Off, so that the recorded seeds keep their course.
   bool eviction = false;
+  // Clients use etcd's API; implies client loops. Off for the same reason.
+  bool etcd = false;
 };
 
 struct SimulationOptions {
@@ -61,6 +64,18 @@ struct SimulationOptions {
   uint64_t working_set_percent = 20;
   // 0: three in a quarter of the seeds. Runs with a mutation have none.
   uint64_t replicas = 0;
+};
+
+// What the model of etcd has confirmed.
+struct EtcdCounts {
+  uint64_t responses = 0;
+  uint64_t old_reads = 0;
+  uint64_t lease_ends = 0;  // that removed keys
+  uint64_t events = 0;
+  uint64_t progress = 0;
+  uint64_t compacted_watches = 0;
+
+  void add(const EtcdCounts& other);
 };
 
 struct SimulationReport {
@@ -81,6 +96,7 @@ struct SimulationReport {
   uint64_t cache_changes_told = 0;  // to watchers
   uint64_t cache_losses = 0;        // `lost` marks
   WorkingCounts working;
+  EtcdCounts etcd;
 
   void add(const SimulationReport& other);
 };
@@ -104,6 +120,9 @@ class Simulation {
   RespClients& resp_clients() { return *resp_clients_; }
   // Null without the hazard `eviction`.
   CacheClients* cache_clients() { return cache_clients_.get(); }
+  // Null without the hazard `etcd`.
+  EtcdClients* etcd_clients() { return etcd_clients_.get(); }
+  EtcdCounts& etcd_counts() { return etcd_counts_; }
   Mutation mutation() const { return options_.mutation; }
   const command::CommandTable& table() const { return table_; }
   const std::map<std::string, Image>& snapshots() const { return network_->snapshots(); }
@@ -168,6 +187,7 @@ class Simulation {
   uint64_t budget_random_ = 0;  // a stream of its own, so that other runs do not depend on it
   bool has_working_sets_ = false;
   WorkingCounts working_counts_;
+  EtcdCounts etcd_counts_;
   std::unique_ptr<Watchers> watchers_;  // must outlive the nodes, which report to them
   std::vector<std::unique_ptr<Node>> nodes_;
   std::unique_ptr<Network> network_;
@@ -176,6 +196,7 @@ class Simulation {
   std::unique_ptr<Reads> reads_;
   std::unique_ptr<RespClients> resp_clients_;  // null without client loops
   std::unique_ptr<CacheClients> cache_clients_;
+  std::unique_ptr<EtcdClients> etcd_clients_;
   std::unique_ptr<Faults> faults_;
   std::unique_ptr<Incidents> incidents_;
 };

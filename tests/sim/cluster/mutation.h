@@ -54,6 +54,12 @@ enum class Mutation : uint8_t {
   kLoseReadyKeys,         // the scheduler forgets that an awaited key has changed
   kTimeOutEarly,          // it ends a blocked request before its deadline
   kForgetSuspended,       // it forgets a suspended request, instead of waking it
+  kEtcdReadLocally,       // a linearizable read of etcd's API is served from the local state
+  kEtcdRepeatPut,         // a put with an unknown outcome is sent again
+  kEtcdRenewNothing,      // a keep-alive reports success, but leaves the deadline
+  kEtcdSkipChange,        // a read for watches sometimes lacks its last change
+  kEtcdRepeatChange,      // watches sometimes read their last revision again
+  kEtcdProgressAhead,     // progress names the node's revision, not the one that was delivered
 };
 
 struct MutationName {
@@ -65,6 +71,8 @@ struct MutationName {
   bool needs_scripts = false;
   // True if it is a bug of the client loops (loop_tamper.h). Runs with other mutations have none.
   bool needs_loops = false;
+  // True if it is a bug of etcd's port (etcd/tamper.h). It implies the hazard `etcd`.
+  bool needs_etcd = false;
 };
 
 inline constexpr std::array kMutations = {
@@ -125,6 +133,19 @@ inline constexpr std::array kMutations = {
                  .name = "forget_suspended",
                  .delays = true,
                  .needs_loops = true},
+    MutationName{
+        .mutation = Mutation::kEtcdReadLocally, .name = "etcd_read_locally", .needs_etcd = true},
+    MutationName{
+        .mutation = Mutation::kEtcdRepeatPut, .name = "etcd_repeat_put", .needs_etcd = true},
+    MutationName{
+        .mutation = Mutation::kEtcdRenewNothing, .name = "etcd_renew_nothing", .needs_etcd = true},
+    MutationName{
+        .mutation = Mutation::kEtcdSkipChange, .name = "etcd_skip_change", .needs_etcd = true},
+    MutationName{
+        .mutation = Mutation::kEtcdRepeatChange, .name = "etcd_repeat_change", .needs_etcd = true},
+    MutationName{.mutation = Mutation::kEtcdProgressAhead,
+                 .name = "etcd_progress_ahead",
+                 .needs_etcd = true},
 };
 
 }  // namespace kvorum::sim

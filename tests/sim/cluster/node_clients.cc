@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/connections.h"
 #include "tests/sim/cluster/node.h"
 #include "tests/sim/cluster/node_loops.h"
+#include "tests/sim/etcd/clients.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {
@@ -53,6 +54,7 @@ void Node::applied_moved(raft::Index index) {
   } else {
     simulation_.judge().applied(id_, store().applied_state(), store().hash());
   }
+  if (EtcdClients* clients = simulation_.etcd_clients()) clients->applied_moved(*this);
   connections().applied_moved();
   if (loops() != nullptr) loops()->gateway().applied_moved(index);
 }

@@ -11,16 +11,14 @@
 #include "server/commands/command_rows.h"
 #include "server/peer_services.h"
 #include "server/topology/topology.h"
+#include "tests/sim/cluster/loop_stepper.h"
 #include "tests/sim/cluster/loop_tamper.h"
+#include "tests/sim/etcd/port.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {
 
 namespace {
-
-constexpr Time kStepDelayMax = kMillisecond / 5;
-// During the faults, the thread of a loop sometimes loses its processor.
-constexpr Time kLongStepDelayMax = 20 * kMillisecond;
 
 // Options that would evict the keys of other workloads. No other member agrees with them. Below
 // level 12, one member's edit is enough, as it is at the first start after that level.
@@ -48,73 +46,53 @@ Config config_of_loops(Simulation& simulation, const Node& node) {
 
 }  // namespace
 
-// Steps one loop, and plays the part of epoll for it.
-class NodeLoops::Driver final : public net::LoopDriver {
+// Plays the part of epoll for one client loop.
+class NodeLoops::Driver final : public LoopStepper {
  public:
-  Driver(Simulation& simulation, Node& node)
-      : simulation_(simulation), world_(simulation.world()), node_(node) {}
+  using LoopStepper::LoopStepper;
 
   void attach(server::ClientLoop& loop) {
     loop_ = &loop;
     loop.events().host(tamper_.emplace(simulation_, loop));
   }
-  void add(std::shared_ptr<Pipe> pipe) {
-    pipes_.push_back(std::move(pipe));
+  void add(std::shared_ptr<Pipe> pipe, const server::PortPolicy* port) {
+    clients_.push_back({std::move(pipe), port});
     wake();
   }
 
-  Monotonic now() const override { return node_.clock().monotonic(); }
-  void wake() override {
-    if (std::exchange(woken_, true)) return;
-    const bool slow = simulation_.faulty() && world_.one_in(100);
-    node_.when_awake(1 + world_.random(slow ? kLongStepDelayMax : kStepDelayMax),
-                     [this] { step(); });
-  }
-
  private:
-  void step() {
-    woken_ = false;
-    try {
-      loop_->events().step([this] { feed(); });
-    } catch (const ProcessDied& died) {
-      world_.violated("a client loop of n{} died: {}", node_.id(), died.message);
-    }
-    for (const auto& pipe : pipes_) pipe->pass_output();
-    std::erase_if(pipes_, [](const auto& pipe) { return pipe->closed(); });
-    set_alarm();
-  }
+  struct Client {
+    std::shared_ptr<Pipe> pipe;
+    const server::PortPolicy* port;
+  };
 
-  void feed() {
-    for (const auto& pipe : pipes_) {
-      if (!pipe->accepted()) {
-        loop_->part<server::Users>().refresh();  // as drain() does before it accepts a socket
-        pipe->accept(*loop_->add_local(pipe, pipe->session_id()).connection);
-      }
-      pipe->feed(world_);
+  net::EventLoop& events() override { return loop_->events(); }
+
+  void feed() override {
+    for (const Client& client : clients_) {
+      if (!client.pipe->accepted()) accept(client);
+      client.pipe->feed(world_);
     }
   }
 
-  void set_alarm() {
-    const std::optional<Monotonic> due = loop_->events().next_step();
-    if (!due || due == alarm_) return;
-    if (*due <= now()) return wake();
-    alarm_ = due;
-    const auto left = std::chrono::ceil<std::chrono::microseconds>(*due - now());
-    node_.when_awake(node_.clock().world_time(static_cast<Time>(left.count())), [this, due] {
-      if (alarm_ != due) return;
-      alarm_.reset();
-      wake();
-    });
+  void accept(const Client& client) {
+    loop_->part<server::Users>().refresh();  // as drain() does before it accepts a socket
+    server::Session& session = loop_->add_local(client.pipe, client.pipe->session_id());
+    if (client.port != nullptr) {
+      session.port = client.port;
+      loop_->reset(session);
+    }
+    client.pipe->accept(*session.connection);
   }
 
-  Simulation& simulation_;
-  World& world_;
-  Node& node_;
+  void pass_output() override {
+    for (const Client& client : clients_) client.pipe->pass_output();
+    std::erase_if(clients_, [](const Client& client) { return client.pipe->closed(); });
+  }
+
   server::ClientLoop* loop_ = nullptr;
   std::optional<LoopTamper> tamper_;
-  std::vector<std::shared_ptr<Pipe>> pipes_;
-  std::optional<Monotonic> alarm_;
-  bool woken_ = false;
+  std::vector<Client> clients_;
 };
 
 // A link is up while its other end runs. As with a real one, nobody notices that it was cut.
@@ -187,6 +165,10 @@ NodeLoops::NodeLoops(Simulation& simulation, Node& node, replica::NodeState& sta
     driver.wake();
   }
   loops_->use_cluster_ids(identity_.run);
+  if (simulation.etcd_clients() != nullptr) {
+    etcd_port_ = std::make_unique<SimEtcdPort>(simulation, node, settings_);
+    loops_->on_applied([this] { etcd_port_->on_applied(); });
+  }
   loops_->start();
 }
 
@@ -204,11 +186,11 @@ bool NodeLoops::from_peer(raft::NodeId from, const peer::Message& message) {
   return true;
 }
 
-std::shared_ptr<Pipe> NodeLoops::connect(Pipe::Reader reader) {
+std::shared_ptr<Pipe> NodeLoops::connect(Pipe::Reader reader, const server::PortPolicy* port) {
   const uint64_t session_id = loops_->next_session_id();
   Driver& driver = *drivers_[loops_->loop_of(session_id).number()];
   auto pipe = std::make_shared<Pipe>(driver, session_id, std::move(reader));
-  driver.add(pipe);
+  driver.add(pipe, port);
   return pipe;
 }
 
