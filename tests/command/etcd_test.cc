@@ -180,6 +180,18 @@ TEST_P(Etcd, CompactionLeavesOnlyWhatExists) {
   EXPECT_EQ(list(range_request({"kept", ""}, 0)).pairs.at(0).second, "second");
 }
 
+TEST_P(Etcd, ACompactionAtADeletionFreesItsValuesAndKeepsItsEvents) {
+  for (int key = 0; key < 50; ++key) put(fmt::format("k{:02}", key), std::string(5000, 'v'));
+  remove("k", "l");
+  compact_completely(summary().revision);
+  EXPECT_EQ(rows_in(mvcc::kValues), 0U);
+  EXPECT_EQ(rows_in(mvcc::kChanges), 50U);
+  EXPECT_EQ(summary().bytes, 50 * mvcc::counted_bytes(3, 0));
+  compact_completely(put("last", ""));
+  EXPECT_EQ(rows_in(mvcc::kChanges) + rows_in(mvcc::kDeleted), 1U);
+  EXPECT_EQ(summary().bytes, mvcc::counted_bytes(4, 0));
+}
+
 TEST_P(Etcd, KnowsWhichRevisionWasCurrentAtAnAge) {
   put("a", "1");
   run.now += 5000;

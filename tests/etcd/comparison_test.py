@@ -133,7 +133,7 @@ DIFFERENCES = [
     # CheckedStream requires these three of kvorum, and exempts etcd with `is_old`.
     Difference(
         "A watch that starts at the compaction revision gets all events of that revision. etcd 3.4 "
-        "has lost their deletes and prev_kv."
+        "has lost their deletes. Their prev_kv stays until the compaction has removed it."
     ),
     Difference(
         "Progress is reported only when all watches of the stream have all events, and never below "

@@ -23,6 +23,10 @@ RELATIONS = [operator.eq, operator.gt, operator.lt, operator.ne]
 
 
 @dataclasses.dataclass(eq=False)
+def bare(event):
+    return message("Event", type=event.type, kv=event.kv)
+
+
 class Operation:
     method: str
     request: object
@@ -322,8 +326,7 @@ class Checker:
         for revision in range(first, last + 1):
             for event in self.events[revision]:
                 if m.in_range(event.kv.key, request.key, request.range_end):
-                    plain = {"type": event.type, "kv": event.kv}
-                    yield event if request.prev_kv else message("Event", **plain)
+                    yield event if request.prev_kv else bare(event)
 
     def check_session(self, session):
         request, done = session.request, None  # all events up to `done` have been delivered
@@ -338,7 +341,7 @@ class Checker:
             elif response.canceled:
                 self.check_cancellation(session, done, time, response)
             elif response.events:
-                done = self.check_events(session, done, response)
+                done = self.check_events(session, done, time, response)
             elif revision < request.start_revision:
                 raise Wrong(f"{session} gets progress {revision} below its start")
             elif missed := next(self.wanted(request, done + 1, revision), None):
@@ -348,9 +351,13 @@ class Checker:
             else:
                 done = revision
 
-    def check_events(self, session, done, response):
+    def check_events(self, session, done, time, response):
         got, last = list(response.events), response.events[-1].kv.mod_revision
         wanted = list(self.wanted(session.request, done + 1, min(last, self.last)))
+        first = got[0].kv.mod_revision
+        if not any(e.HasField("prev_kv") for e in got if e.kv.mod_revision == first):
+            if first in self.possible_floors(time):  # the compaction has removed them
+                wanted = [bare(e) if e.kv.mod_revision == first else e for e in wanted]
         if got != wanted:
             pairs = itertools.zip_longest(got, wanted)
             one, other = next(pair for pair in pairs if pair[0] != pair[1])

@@ -112,6 +112,8 @@ class CheckedStream:
             if self.is_old and event.kv.mod_revision == watch.floor:
                 continue
             due = watch.due()
+            if due and event.kv.mod_revision == self.record.floor and not event.HasField("prev_kv"):
+                due = message("Event", type=due.type, kv=due.kv)
             require(event == due, lambda: f"{watch} got\n  {show(event)}, not\n  {show(due)}")
             watch.place += 1
         last, due = response.events[-1].kv.mod_revision, watch.due()

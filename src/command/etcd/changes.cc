@@ -26,12 +26,13 @@ bool append_key_value(Reader& reader, std::string& out, uint32_t tag, std::strin
   return value.has_value();
 }
 
-// The fields of an Event. As in etcd, prev_kv is what the key was before the whole revision.
+// The fields of an Event. As in etcd, prev_kv is what the key was before the whole revision,
+// and a compaction at that revision removes it.
 class EventFields {
  public:
   EventFields(Reader& reader, const Change& change, bool with_previous)
       : reader_(reader), key_(change.key), record_(change.record) {
-    if (with_previous && !record_.is_creation()) {
+    if (with_previous && !record_.is_creation() && record_.revision() > reader.state().removable) {
       previous_ = reader.resolve(record_, record_.revision() - 1);
     }
   }
@@ -68,8 +69,9 @@ bool append_field(Reader& reader, std::string& out, const etcd::SliceQuery& quer
     if (query.form == Form::kKeyOnly) change->record.value_bytes = 0;
     return append_key_value(reader, out, query.tag, std::string(change->key), change->record);
   }
-  if (change->record.revision() < reader.state().removable) return false;
-  const EventFields event(reader, *change, query.form == Form::kEventWithPrevious);
+  const bool with_previous = query.form == Form::kEventWithPrevious;
+  if (change->record.revision() - (with_previous ? 1 : 0) < reader.state().removable) return false;
+  const EventFields event(reader, *change, with_previous);
   grpc::MessageWriter(out).begin_nested(query.tag, event.own_size() + event.previous_size());
   return event.append_to(out);
 }

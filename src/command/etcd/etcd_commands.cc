@@ -89,7 +89,7 @@ void read_summary(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   const std::optional<uint64_t> age_ms = parse_number<uint64_t>(args[1]);
   const int64_t aged = age_ms ? revision_at(keys, keys.now() - std::min(keys.now(), *age_ms)) : 0;
   reply.bulk(etcd::Summary{state.revision, state.floor,
-                           static_cast<int64_t>(state.removed_to.revision),
+                           static_cast<int64_t>(state.removed_to.revision) - 1,
                            aged > std::max<int64_t>(state.floor, 1) ? aged : 0, state.bytes}
                  .encode());
 }

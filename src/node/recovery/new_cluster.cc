@@ -48,7 +48,8 @@ command::mvcc::State after_etcd_jump(command::mvcc::State state, UnixMillis now)
   const int64_t by_clock =
       now <= kPlausibleTimeMax ? static_cast<int64_t>(now) * kRevisionsPerMs : 0;
   state.revision = by_clock > state.revision ? by_clock : state.revision + kJump;
-  state.floor = state.removable = state.revision;
+  state.floor = state.revision;
+  state.allow_removal(state.revision);
   return state;
 }
 

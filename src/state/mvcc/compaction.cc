@@ -18,12 +18,16 @@ void erase_change(Body& body, State& state, EventId id, size_t key_bytes, uint64
   state.bytes -= counted_bytes(key_bytes, value_bytes);
 }
 
-// A put stays until the next change of its key is compacted. A deletion goes at once.
+// A put stays until the next change of its key is compacted. The changes at the floor itself all
+// stay, for a watch that begins there, so the next compaction walks them again.
 void remove_for(Body& body, State& state, const std::string& key, const Record& record) {
-  if (!record.is_creation()) {
-    erase_change(body, state, record.earlier[0], key.size(), record.replaced_bytes);
+  const bool is_below = record.revision() < state.removable;
+  const EventId replaced = record.earlier[0];
+  if (!record.is_creation() &&
+      (replaced.revision == record.id.revision ? is_below : record.id >= state.removed_to)) {
+    erase_change(body, state, replaced, key.size(), record.replaced_bytes);
   }
-  if (!record.is_deletion()) return;
+  if (!record.is_deletion() || !is_below) return;
   erase_change(body, state, record.id, key.size(), 0);
   const std::optional<std::string_view> last = body.find(kDeleted, key);
   if (last && Record::decode(*last).id == record.id) body.erase(kDeleted, key);
@@ -67,7 +71,7 @@ uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_v
   if (name.empty()) {
     remove_replaced(body, state, rows_max);
   } else {
-    state.removable = std::max(state.removable, static_cast<int64_t>(get_u64_be(name.data())));
+    state.allow_removal(static_cast<int64_t>(get_u64_be(name.data())));
     keys.put_element(due_row(kAnyTime, DueWork::kCompact), {});
   }
   if (!name.empty() || !state.has_rows_to_remove()) keys.erase_element(row);
@@ -76,12 +80,12 @@ uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_v
 }
 
 void remove_replaced(Body& body, State& state, uint64_t changes_max) {
-  const EventId end{static_cast<uint64_t>(state.removable), 0};
+  const EventId end{static_cast<uint64_t>(state.removable) + 1, 0};
   EventId next = end;
   uint64_t changes = 0;
   size_t bytes = 0;
   std::string key;
-  body.for_each(kChanges, id_key(state.removed_to), [&](std::string_view, std::string_view row) {
+  body.for_each(kChanges, id_key(state.walked_to), [&](std::string_view, std::string_view row) {
     const Change change = Change::decode(row);
     if (change.record.id >= end || changes == changes_max || bytes >= kRemovalStepBytesMax) {
       next = std::min(end, change.record.id);
@@ -93,8 +97,9 @@ void remove_replaced(Body& body, State& state, uint64_t changes_max) {
     remove_for(body, state, key, change.record);
     return true;
   });
-  state.removed_to = next;
-  remove_marks_below(body, next.revision);
+  state.walked_to = next;
+  state.removed_to = std::max(state.removed_to, next);
+  remove_marks_below(body, std::min(next.revision, end.revision - 1));
 }
 
 }  // namespace kvorum::command::mvcc

@@ -1,5 +1,5 @@
 // Compaction of the MVCC database. It raises the floor at once. Due work later removes what the
-// changes below the floor have replaced, in steps.
+// changes up to the floor have replaced, in steps.
 #pragma once
 
 #include <cstdint>

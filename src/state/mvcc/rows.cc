@@ -19,6 +19,7 @@ State State::read(storage::View& view) {
   state.revision = static_cast<int64_t>(reader.varint());
   state.floor = static_cast<int64_t>(reader.varint()) - 1;
   state.removable = static_cast<int64_t>(reader.varint());
+  state.walked_to = {reader.varint(), static_cast<uint32_t>(reader.varint())};
   state.removed_to = {reader.varint(), static_cast<uint32_t>(reader.varint())};
   state.keys = reader.varint();
   state.bytes = reader.varint();
@@ -29,12 +30,19 @@ State State::read(storage::View& view) {
 
 std::string State::encode() const {
   std::string out;
-  for (const uint64_t number : {static_cast<uint64_t>(revision), static_cast<uint64_t>(floor + 1),
-                                static_cast<uint64_t>(removable), removed_to.revision,
-                                uint64_t{removed_to.change}, keys, bytes, marked_at, grants}) {
+  for (const uint64_t number :
+       {static_cast<uint64_t>(revision), static_cast<uint64_t>(floor + 1),
+        static_cast<uint64_t>(removable), walked_to.revision, uint64_t{walked_to.change},
+        removed_to.revision, uint64_t{removed_to.change}, keys, bytes, marked_at, grants}) {
     ByteWriter(out).varint(number);
   }
   return out;
+}
+
+void State::allow_removal(int64_t up_to) {
+  if (up_to <= removable) return;
+  walked_to = std::min(walked_to, {static_cast<uint64_t>(removable), 0});
+  removable = up_to;
 }
 
 // The first change of a list is only reached step by step, so that short lists have one level.

@@ -55,14 +55,15 @@ inline Joined id_key(EventId id) {
   return Joined(NumberBytes::u64_be(id.revision), NumberBytes::u32_be(id.change));
 }
 
-//   state = revision floor+1 removable removed_to.revision removed_to.change keys bytes marked_at
-//           grants          all varints
+//   state = revision floor+1 removable walked_to removed_to keys bytes marked_at grants
+//           all varints, two for an id
 struct State {
   int64_t revision = 1;
   int64_t floor = -1;  // the revision of the last compaction
-  // What the changes below this revision have replaced is removed, or is being removed.
+  // What the changes up to this revision have replaced is removed, or is being removed.
   int64_t removable = 0;
-  EventId removed_to = {};  // the first change whose predecessor still exists
+  EventId walked_to = {1, 0};   // where the removal goes on
+  EventId removed_to = {1, 0};  // the furthest that it has come
   uint64_t keys = 0;
   uint64_t bytes = 0;        // about what the changes take
   UnixMillis marked_at = 0;  // the time of the newest mark
@@ -70,7 +71,8 @@ struct State {
 
   static State read(storage::View& view);
   std::string encode() const;
-  bool has_rows_to_remove() const { return static_cast<int64_t>(removed_to.revision) < removable; }
+  void allow_removal(int64_t up_to);
+  bool has_rows_to_remove() const { return static_cast<int64_t>(walked_to.revision) <= removable; }
 };
 
 // A change of a key. The changes of a key form a skip list, so that a read at an old revision takes

@@ -149,7 +149,8 @@ void EtcdWatcher::on_message(const EtcdMessage& message) {
     if (!watch.notifies) violated(watch, "gets progress without having asked for it");
     return on_progress(watch, revision);
   }
-  if (const auto expected = events_for(watch, revision); events != expected) {
+  if (const auto expected = events_for(watch, revision);
+      events != expected && events != events_for(watch, revision, history_.head().floor)) {
     violated(watch, fmt::format("gets {} events through {} that differ from the history's {}",
                                 events.size(), revision, expected.size()));
   }
@@ -199,11 +200,13 @@ void EtcdWatcher::check_timely() {
   }
 }
 
-std::vector<std::string> EtcdWatcher::events_for(const Wanted& watch, int64_t through) const {
+std::vector<std::string> EtcdWatcher::events_for(const Wanted& watch, int64_t through,
+                                                 int64_t floor) const {
   namespace field = etcd::field::event;
   std::vector<std::string> events;
   for (int64_t revision = watch.next; revision <= through; ++revision) {
     const EtcdHistory::Revision& now = history_.at(revision);
+    const bool with_previous = watch.prev_kv && (revision > floor || !events.empty());
     for (const auto& [key, value, lease] : now.changes) {
       if (!watch.range.contains(key) || (value ? watch.no_put : watch.no_delete)) continue;
       const EtcdEntry entry =
@@ -211,7 +214,7 @@ std::vector<std::string> EtcdWatcher::events_for(const Wanted& watch, int64_t th
       grpc::MessageWriter out(events.emplace_back());
       out.flag(field::kIsDelete, !value).nested(field::kKv, entry.encode(key));
       const EtcdKeys& before = history_.at(revision - 1).keys;
-      if (watch.prev_kv && before.contains(key)) {
+      if (with_previous && before.contains(key)) {
         out.nested(field::kPrevKv, before.at(key).encode(key));
       }
     }

@@ -48,7 +48,9 @@ class EtcdWatcher {
   void on_progress(Wanted& watch, int64_t revision);
   void check_timely();
   // The events from Wanted::next to `through`.
-  std::vector<std::string> events_for(const Wanted& watch, int64_t through) const;
+  // The first revision has no prev_kv if it is not above `floor`.
+  std::vector<std::string> events_for(const Wanted& watch, int64_t through,
+                                      int64_t floor = 0) const;
   bool must_be_served() const;
   [[noreturn]] void violated(const Wanted& watch, const std::string& what) const;
 
