@@ -6,7 +6,7 @@ include(GNUInstallDirs)
 # The shared library is linked with `-z defs`, which fails if one of these lists is incomplete.
 set(modules ${optimized_modules} script rdb base embedded node sentinel checks identity config)
 pkg_check_modules(NEEDED REQUIRED wiredtiger hiredis spdlog fmt yaml-cpp mpfr libknot libzscanner
-  libcurl libevent libssl libcrypto liblz4 libisal)
+  libcurl libevent libssl libcrypto liblz4 libisal libnghttp2 zlib)
 set(needed ${NEEDED_LDFLAGS} -lstdc++ -lm)
 list(TRANSFORM CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE implicit)
 list(REMOVE_ITEM needed ${implicit})
