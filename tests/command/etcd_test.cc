@@ -201,8 +201,9 @@ TEST_P(Etcd, KnowsWhichRevisionWasCurrentAtAnAge) {
   run.now += 5000;
   EXPECT_EQ(summary("20000").aged, 0);
   EXPECT_EQ(summary("7000").aged, second - 1);
-  EXPECT_EQ(summary("1000").aged, second);
-  write(etcd::kCompact, numbers(second));
+  EXPECT_EQ(summary("4500").aged, second);
+  EXPECT_EQ(summary("1000").aged, second + 1);
+  write(etcd::kCompact, numbers(second + 1));
   EXPECT_EQ(summary("1000").aged, 0);
 }
 

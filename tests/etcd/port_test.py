@@ -62,6 +62,8 @@ class Access(Case):
         for method, fields in CALLS.items():
             with self.subTest(method):
                 self.assert_fails(NO_USER, self.etcd.call, method, **fields)
+        login = self.etcd.outcome("Authenticate", name="default", password="secret")
+        self.assertEqual(login.code, etcd.UNIMPLEMENTED)
         with self.etcd.watch() as watch:
             watch.request_progress()
             self.assert_fails(NO_USER, watch.receive)
@@ -133,6 +135,9 @@ class RedisClients(Case):
         self.assertEqual(self.redis.call("MGET", "k001", "gone"), [b"k001k001", None])
         self.assertEqual(self.redis.call("DBSIZE"), len(names))
         self.assertEqual(self.redis.call("KEYS", "k00?"), names[:10])
+        self.etcd.put(names[2], lease=self.etcd.grant(1000).ID)
+        self.assertIn(self.redis.call("TTL", names[2]), range(900, 1001))
+        self.assertEqual([self.redis.call("TTL", key) for key in (names[1], "gone")], [-1, -2])
         cursor, scanned = b"0", []
         while not scanned or cursor != b"0":
             cursor, page = self.redis.call("SCAN", cursor)
@@ -172,9 +177,9 @@ class Operations(Case):
     def test_old_revisions_are_compacted_by_age(self):
         self.start("--etcd.auto_compaction_s", "1")
         first = self.etcd.put(b"k").header.revision
+        self.etcd.put(b"k", b"new")
 
         def is_compacted():
-            self.etcd.put(b"k", b"new")
             return isinstance(self.etcd.outcome("Range", key=b"k", revision=first), etcd.Failure)
 
         harness.wait_until(is_compacted, "the first revision is compacted", pause=0.1)

@@ -73,6 +73,21 @@ class Sizes(unittest.TestCase):
         self.assertEqual([kv.key for kv in page.kvs], keys[100:110])
         self.assertEqual(page.count, len(keys) - 100)
 
+    def test_a_compaction_at_a_deletion_that_is_being_sent_loses_no_event(self):
+        self.start()
+        keys = [b"k%02d" % number for number in range(60)]
+        for key in keys:
+            self.client.put(key, VALUE)
+        stalled = self.enterContext(self.client.watch())
+        stalled.create(b"k", b"l", prev_kv=True)
+        self.assertTrue(stalled.receive().created)
+        self.client.compact(self.client.delete(b"k", b"l").header.revision, physical=True)
+        self.client.put(b"k-after")
+        events = stalled.events(len(keys) + 1)
+        self.assertEqual([event.kv.key for event in events], [*keys, b"k-after"])
+        self.assertEqual(events[0].prev_kv.value, VALUE)
+        self.assertFalse(events[-2].HasField("prev_kv"))
+
     def test_many_watches_of_one_stream_resume_from_different_revisions(self):
         self.start()
         revisions = [self.client.put(b"k", VALUE[:4000]).header.revision for _ in range(200)]

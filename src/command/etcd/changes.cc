@@ -69,9 +69,8 @@ bool append_field(Reader& reader, std::string& out, const etcd::SliceQuery& quer
     if (query.form == Form::kKeyOnly) change->record.value_bytes = 0;
     return append_key_value(reader, out, query.tag, std::string(change->key), change->record);
   }
-  const bool with_previous = query.form == Form::kEventWithPrevious;
-  if (change->record.revision() - (with_previous ? 1 : 0) < reader.state().removable) return false;
-  const EventFields event(reader, *change, with_previous);
+  if (change->record.revision() < reader.state().removable) return false;
+  const EventFields event(reader, *change, query.form == Form::kEventWithPrevious);
   grpc::MessageWriter(out).begin_nested(query.tag, event.own_size() + event.previous_size());
   return event.append_to(out);
 }

@@ -9,6 +9,7 @@
 #include "command/parse.h"
 #include "command/scan_options.h"
 #include "resp/growing_array.h"
+#include "state/mvcc/leases.h"
 #include "state/mvcc/reader.h"
 
 namespace kvorum::command::mvcc {
@@ -46,7 +47,13 @@ void view_type(Reader& reader, Args args, resp::ReplyWriter& reply) {
 }
 
 void view_ttl(Reader& reader, Args args, resp::ReplyWriter& reply) {
-  reply.integer(reader.find(args[1]) ? -1 : -2);
+  const std::optional<Record> record = reader.find(args[1]);
+  if (!record) return reply.integer(-2);
+  Keyspace& keys = reader.body().keys();
+  const std::optional<Lease> lease = find_lease(keys, record->lease);
+  if (!lease) return reply.integer(-1);
+  const UnixMillis left_ms = lease->deadline - std::min(lease->deadline, keys.now());
+  reply.integer(static_cast<int64_t>((left_ms + 500) / 1000));
 }
 
 void view_size(Reader& reader, Args, resp::ReplyWriter& reply) {

@@ -11,6 +11,17 @@ namespace {
 // Shorter bytes are copied faster than they are shared.
 constexpr size_t kSharedBytesMin = 1024;
 constexpr size_t kSliceIdBytesMax = 16 << 10;
+constexpr size_t kPaddingBytesMin = 5;
+constexpr size_t kPaddingBytesMax = 1 << 20;
+
+// Field 2047, which no message has, so clients skip it. Its length always takes three bytes.
+std::string padding(size_t bytes) {
+  const size_t length = bytes - kPaddingBytesMin;
+  std::string field{'\xfa', '\x7f', static_cast<char>(length | 0x80),
+                    static_cast<char>(length >> 7 | 0x80), static_cast<char>(length >> 14)};
+  field.resize(bytes);
+  return field;
+}
 
 }  // namespace
 
@@ -85,13 +96,27 @@ bool Outbox::continue_message(const Message& message) {
     return false;
   }
   const Body::Run& run = body.runs()[at.run];
+  if (at.id_bytes == run.ids.size()) {
+    const size_t missing = run.bytes - at.field_bytes;
+    write_fields(run, padding(missing > kPaddingBytesMax ? kPaddingBytesMax / 2 : missing));
+    call_.want_drained();
+    return false;
+  }
   const SliceQuery query{run.tag, run.form, at.revision,
                          std::string_view(run.ids).substr(at.id_bytes, kSliceIdBytesMax)};
   slice_ = slices_.ask(kSlice, query.encode(), [this](const Reply& reply) { on_slice(reply); });
   return false;
 }
 
-// The length of the message is already sent, so the call can only be aborted.
+void Outbox::write_fields(const Body::Run& run, std::string_view fields) {
+  Position& at = *position_;
+  call_.write(fields);
+  at.field_bytes += fields.size();
+  if (at.field_bytes == run.bytes) at = {at.literal_bytes, at.run + 1};
+}
+
+// The length of the message is already sent. Padding takes the place of the previous values that a
+// compaction has removed since. If anything else is gone, the call can only be aborted.
 void Outbox::on_slice(const Reply& reply) {
   slice_.reset();
   Position& at = *position_;
@@ -99,17 +124,18 @@ void Outbox::on_slice(const Reply& reply) {
   const std::optional<Slice> slice = reply ? Slice::decode(*reply) : std::nullopt;
   if (slice) {
     at.id_bytes += slice->id_bytes;
-    at.field_bytes += slice->fields.size();
     at.revision = slice->last_revision;
   }
   const bool ends_run = at.id_bytes == run.ids.size();
-  if (!slice || (ends_run ? at.field_bytes != run.bytes : at.field_bytes >= run.bytes)) {
+  const size_t bytes = at.field_bytes + (slice ? slice->fields.size() : 0);
+  const bool can_pad =
+      run.form == Form::kEventWithPrevious && bytes + kPaddingBytesMin <= run.bytes;
+  if (!slice || !(can_pad || (ends_run ? bytes == run.bytes : bytes < run.bytes))) {
     status_ = grpc::Status{grpc::Code::kUnavailable};
     queue_.reset();
     return call_.abort(is_harmless_);
   }
-  call_.write(slice->fields);
-  if (ends_run) at = {at.literal_bytes, at.run + 1};
+  write_fields(run, slice->fields);
   write_queued();
 }
 

@@ -52,6 +52,7 @@ class Outbox {
   void write_whole(const Message& message);
   void write_queued();
   bool continue_message(const Message& message);
+  void write_fields(const Body::Run& run, std::string_view fields);
   void on_slice(const Reply& reply);
 
   grpc::Call& call_;

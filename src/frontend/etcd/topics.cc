@@ -1,6 +1,5 @@
 #include "frontend/etcd/topics.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/key_selection.h"
@@ -27,13 +26,9 @@ KeyBounds bounds_of(const TopicKey& topic) {
 }  // namespace
 
 void Topic::append_matches(const Changes& changes, bool only_refers) {
-  // Events at a compacted revision have no previous values, and must not ask for them later.
-  const bool with_previous = key.prev_kv && std::ranges::any_of(matches_, [&](uint32_t match) {
-                               return changes.changes[match].previous_bytes > 0;
-                             });
   for (const uint32_t match : std::exchange(matches_, {})) {
     const Changes::Change& change = changes.changes[match];
-    const size_t content_bytes = change.event_bytes + (with_previous ? change.previous_bytes : 0);
+    const size_t content_bytes = change.event_bytes + (key.prev_kv ? change.previous_bytes : 0);
     const size_t bytes = grpc::MessageWriter::nested_size(field::watch::kEvents, content_bytes);
     if (messages_.empty() ||
         (key.fragment && messages_.back().events->size() + bytes > kFragmentEventBytesMax)) {
@@ -43,7 +38,7 @@ void Topic::append_matches(const Changes& changes, bool only_refers) {
     message.revision = static_cast<int64_t>(change.id.revision);
     if (only_refers || change.content.empty()) {
       message.events->refer(field::watch::kEvents,
-                            with_previous ? Form::kEventWithPrevious : Form::kEvent, change.id,
+                            key.prev_kv ? Form::kEventWithPrevious : Form::kEvent, change.id,
                             bytes);
     } else {
       grpc::MessageWriter(message.events->literal())

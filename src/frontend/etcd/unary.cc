@@ -207,9 +207,16 @@ void UnaryCall::defragment(std::string_view request) {
   with_summary([this](const Summary& summary) { respond(summary.revision, {}); });
 }
 
-// After this error, clients go on without a token.
+// After kNoAuth, clients go on without a token. After kNoUser, they would try to log in again.
 void UnaryCall::authenticate(std::string_view) {
-  with_summary([this](const Summary&) { call_.finish(status_of(Fault::kNoAuth)); });
+  query_ = host_->link(Lane::kLocalReads).ask(kSummary, {}, [this](const Reply& reply) {
+    grpc::Status status = reply ? status_of(Fault::kNoAuth) : status_of(reply.error());
+    if (status.message == status_of(Fault::kNoUser).message) {
+      status = {grpc::Code::kUnimplemented,
+                "kvorum: the cluster requires a login, but the etcd port takes none"};
+    }
+    call_.finish(status);
+  });
 }
 
 void UnaryCall::refuse(std::string_view) {

@@ -53,6 +53,8 @@ void compact(Keyspace& keys, int64_t revision, UnixMillis delay_ms) {
 }
 
 int64_t revision_at(Keyspace& keys, UnixMillis time) {
+  const State state = State::read(keys.view());
+  if (time >= state.marked_at + kMarkPeriodMs) return state.revision;
   int64_t revision = 0;
   const NumberBytes end = NumberBytes::u64_be(time + 1);
   Body(keys, kBody).for_each_back(kMarks, end, [&](std::string_view, std::string_view marked) {

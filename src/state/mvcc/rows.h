@@ -48,6 +48,9 @@ enum Table : char {
 // A longer value has a row of its own, so that walks through the changes need not read it.
 inline constexpr size_t kInlineValueBytesMax = 4096;
 
+// A change makes a mark unless the newest one is younger than this.
+inline constexpr UnixMillis kMarkPeriodMs = 1000;
+
 // The key of a row in the store's table of elements.
 std::string row_of(Table table, std::string_view key = {});
 

@@ -11,7 +11,6 @@ namespace kvorum::command::mvcc {
 
 namespace {
 
-constexpr UnixMillis kMarkPeriodMs = 1000;
 constexpr size_t kRemovedTogetherMax = 1024;
 
 }  // namespace
