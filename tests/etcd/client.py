@@ -1,6 +1,7 @@
 """A thin gRPC client for etcd's API. It sends exactly what a test specifies, to one member, and
 repeats nothing."""
 
+import ctypes
 import os
 import queue
 import threading
@@ -10,8 +11,10 @@ from tests.etcd.messages import PATHS, class_of
 
 # gRPC reads these when it is loaded. Its fork handlers would stall the start of servers.
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
-os.environ.setdefault("GRPC_VERBOSITY", "NONE")
 import grpc  # noqa: E402
+
+# gRPC shuts down with its last channel, and a race in that aborts the process. So one is leaked.
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(grpc.insecure_channel("unix:/dev/null")))
 
 CANCELLED, UNKNOWN, INVALID_ARGUMENT, DEADLINE_EXCEEDED, NOT_FOUND = range(1, 6)
 PERMISSION_DENIED, RESOURCE_EXHAUSTED, FAILED_PRECONDITION = range(7, 10)

@@ -22,11 +22,11 @@ WRITES = ("Put", "DeleteRange", "Txn")
 RELATIONS = [operator.eq, operator.gt, operator.lt, operator.ne]
 
 
-@dataclasses.dataclass(eq=False)
 def bare(event):
     return message("Event", type=event.type, kv=event.kv)
 
 
+@dataclasses.dataclass(eq=False)
 class Operation:
     method: str
     request: object

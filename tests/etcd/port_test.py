@@ -135,7 +135,7 @@ class RedisClients(Case):
         self.assertEqual(self.redis.call("MGET", "k001", "gone"), [b"k001k001", None])
         self.assertEqual(self.redis.call("DBSIZE"), len(names))
         self.assertEqual(self.redis.call("KEYS", "k00?"), names[:10])
-        self.etcd.put(names[2], lease=self.etcd.grant(1000).ID)
+        self.etcd.put(names[2], names[2] * 2, lease=self.etcd.grant(1000).ID)
         self.assertIn(self.redis.call("TTL", names[2]), range(900, 1001))
         self.assertEqual([self.redis.call("TTL", key) for key in (names[1], "gone")], [-1, -2])
         cursor, scanned = b"0", []
