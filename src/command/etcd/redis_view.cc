@@ -95,7 +95,7 @@ void view_scan(Reader& reader, Args args, resp::ReplyWriter& reply) {
     if (reader.find(key).value_or(Record()).id != id) return true;
     ++current;
     if (!wants_strings || (options->pattern && !options->pattern->matches(key))) return true;
-    bytes += sizeof(key) + page.emplace_back(std::move(key)).size();
+    bytes += sizeof(std::string) + page.emplace_back(std::move(key)).size();
     return bytes <= working_bytes_max(keys, reply);
   });
   if (bytes > working_bytes_max(keys, reply)) return reply.leave_out();
