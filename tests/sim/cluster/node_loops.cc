@@ -31,6 +31,7 @@ void add_stray_options(World& world, const Node& node, Config& config) {
 Config config_of_loops(Simulation& simulation, const Node& node) {
   World& world = simulation.world();
   Config config;
+  config.server.protected_mode = false;  // pipes have no address
   config.server.request_timeout_ms =
       static_cast<uint32_t>(node.options().stage.request_timeout / std::chrono::milliseconds(1));
   // Limits that follow from it must not depend on the machine.
