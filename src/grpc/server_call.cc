@@ -74,7 +74,9 @@ bool ServerCall::accept_headers() {
   const std::string_view timeout = metadata("grpc-timeout");
   const auto time = parse_timeout(timeout);
   is_gzip_ = encoding == "gzip";
-  if (header_bytes_ > Session::kHeaderBytesMax) {
+  if (!metadata("connection").empty()) {  // HTTP/2 forbids it
+    abort(false);
+  } else if (header_bytes_ > Session::kHeaderBytesMax) {
     refuse({Code::kResourceExhausted,
             fmt::format("the headers are larger than {} bytes", Session::kHeaderBytesMax)});
   } else if (!is_grpc_content_type(type)) {
