@@ -1,4 +1,4 @@
-// Whom a node turns away while its default user needs no password.
+// Protected mode: which clients a node refuses while its default user needs no password.
 #pragma once
 
 #include <string_view>
