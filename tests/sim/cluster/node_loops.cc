@@ -21,7 +21,8 @@ namespace kvorum::sim {
 namespace {
 
 // Options that would evict the keys of other workloads. No other member agrees with them. Below
-// level 12, one member's edit is enough, as it is at the first start after that level.
+// level 12, one member's edit is enough, as it is at the first start after that level. It is also
+// enough if that member is the only voter, which a move between sites can make it.
 void add_stray_options(World& world, const Node& node, Config& config) {
   const uint64_t bytes = 100 + node.id().value();
   if (world.one_in(2)) config.cache.max_bytes = bytes;
@@ -39,7 +40,7 @@ Config config_of_loops(Simulation& simulation, const Node& node) {
   // Then events are dropped, and blocked clients depend on the history or on the report of a gap.
   if (world.one_in(4)) config.watch.event_queue_size = 1;
   if (simulation.cache_clients() != nullptr && simulation.configuration().voters.size() >= 3 &&
-      simulation.first_level().has_settings()) {
+      !simulation.sites().exist() && simulation.first_level().has_settings()) {
     add_stray_options(world, node, config);
   }
   return config;
