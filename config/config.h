@@ -163,6 +163,8 @@ struct Config {
     uint16_t port = 0;  // 0: none
     std::vector<std::string> bind = {"127.0.0.1", "-::1"};
     std::vector<std::string> advertise_urls;  // empty: derived from the addresses of the node
+    bool tls = false;
+    ClientCertificates auth_clients = ClientCertificates::kOff;
     uint32_t max_connections = 10'000;
     uint64_t auto_compaction_s = 86'400;  // 0: never
     uint64_t progress_interval_ms = 5000;

@@ -13,6 +13,15 @@ void add_etcd(Rows& rows) {
   add("etcd.advertise_urls", list(FIELD(etcd.advertise_urls)),
       "URLs of this member's etcd port, which clients get from MemberList. If the list is empty, "
       "the URL follows from etcd.bind and from the address that the member announces.");
+  add("etcd.tls", yes_no(FIELD(etcd.tls)),
+      "Whether the etcd port speaks only TLS, with tls.cert_file and tls.key_file.");
+  add("etcd.auth_clients",
+      choice(FIELD(etcd.auth_clients),
+             {{"no", static_cast<int64_t>(ClientCertificates::kOff)},
+              {"optional", static_cast<int64_t>(ClientCertificates::kOptional)},
+              {"yes", static_cast<int64_t>(ClientCertificates::kRequired)}}),
+      "Whether every connection to the etcd port needs a certificate from tls.ca_file: no, "
+      "optional or yes. Calls need one anyway if all Redis clients do.");
   add("etcd.max_connections", number(FIELD(etcd.max_connections), 1, 1'000'000),
       "Maximum number of simultaneous connections to the etcd port.");
   add("etcd.auto_compaction_s", number(FIELD(etcd.auto_compaction_s), 0, 10 * kYearSeconds),
