@@ -38,6 +38,8 @@ struct ServerOptions {
   std::function<std::shared_ptr<const net::TlsContext>()> tls = nullptr;
   // If set, it is called for each call. A text ends the call with Code::kPermissionDenied.
   std::function<std::string_view(const net::Connection&)> refusal = nullptr;
+  // If set, it is called for each connection after the handshake, for its Call::endpoints().
+  std::function<std::vector<std::string>(const net::Connection&)> certified_users = nullptr;
 };
 
 // Called when the headers of a request are complete. It may finish the call and return null.

@@ -64,6 +64,9 @@ size_t ServerConnection::on_input(net::Connection&, std::string_view input) {
 }
 
 void ServerConnection::choose_protocol(std::string_view input) {
+  if (const auto& certified_users = server_.options_.certified_users) {
+    endpoints_.certified_users = certified_users(*socket_);
+  }
   if (input.starts_with(Session::kPreface)) {
     session_.emplace(ServerCall::kWindowBytes, [this]() -> Stream& { return accept_stream(); });
     phase_ = Phase::kServing;

@@ -92,7 +92,7 @@ class ServerConnection final : private net::ConnectionHandler {
   Server& server_;
   const uint64_t id_;
   net::Connection* socket_;  // null after on_closed
-  const net::Endpoints endpoints_;
+  net::Endpoints endpoints_;
   std::vector<std::unique_ptr<ServerCall>> calls_;
   std::optional<Session> session_;  // from the preface on
   std::list<ServerCall*> line_;     // for the allowance

@@ -70,6 +70,8 @@ struct Endpoints {
   std::string peer;
   std::string local;
   bool peer_is_loopback = false;
+  // The names of users that the peer's certificate has, if the port logs clients in by them.
+  std::vector<std::string> certified_users = {};
 };
 
 // TCP's simultaneous open can connect a socket to itself if its target is an unused local port in

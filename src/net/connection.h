@@ -66,6 +66,7 @@ class Connection {
   // For a connection that relays another one: these three report the other's endpoints.
   void stand_in_for(std::unique_ptr<const Endpoints> relayed);
   bool relays() const { return relayed_ != nullptr; }
+  const Endpoints* relayed() const { return relayed_.get(); }
 
   void set_handler(ConnectionHandler& handler) { handler_ = &handler; }
 

@@ -34,12 +34,16 @@ inline bool is_admitted(const Session& session) {
   return session.login.let_in || !must_authenticate(session);
 }
 
-// Whether the credentials of an HTTP request would no longer be accepted. The request may finish,
-// as it may have changed them itself, but it must not wait or listen.
+// Whether the credentials of a relayed client would no longer be accepted. An HTTP request may
+// finish, as it may have changed them itself, but it must not wait or listen.
 inline bool has_lapsed_login(const Session& session) {
   using command::acl::Caller;
-  return session.port->relays_http &&
-         !Caller{.login = Caller::Login::kPassword, .password_hash = session.login.password_hash}
+  const std::string& hash = session.login.password_hash;
+  const bool is_etcd_user = session.port->relays_etcd && session.login.authenticated;
+  const bool by_certificate = is_etcd_user && hash.empty();
+  return (session.port->relays_http || is_etcd_user) &&
+         !Caller{.login = by_certificate ? Caller::Login::kCertificate : Caller::Login::kPassword,
+                 .password_hash = hash}
               .may_log_in_as(session.account->user);
 }
 

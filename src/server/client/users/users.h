@@ -98,6 +98,9 @@ class Users {
   // `by_cluster`: the replicated state has changed, and not only an option of this node.
   void update_sessions(bool by_cluster);
   bool outlasts_its_login(const Session& session) const;
+  // Of the password that a login has given, or that is sealed in its token for the etcd port.
+  std::string hash_of_login(const Session& session, std::string_view name,
+                            std::string_view secret) const;
   bool is_just_replaced(std::string_view name, std::string_view password_hash) const;
   void try_certificate(Session& session);
   void switch_account(Session& session, std::shared_ptr<const Account> account);
