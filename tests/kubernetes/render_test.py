@@ -74,9 +74,12 @@ class Chart(unittest.TestCase):
     def probe(self, *settings):
         return self.pods(*settings)[-1]["spec"]["containers"][0]["readinessProbe"]
 
-    def listed(self, *settings):
+    def options(self, *settings):
         (config,) = self.render("ConfigMap", *settings)
-        join = yaml.safe_load(config["data"]["kvorum.yaml"])["raft"]["join"]
+        return yaml.safe_load(config["data"]["kvorum.yaml"])
+
+    def listed(self, *settings):
+        join = self.options(*settings)["raft"]["join"]
         return [address.split(".")[0].removeprefix("db-kvorum-") for address in join]
 
     def test_all_members_are_listed_without_a_restart(self):
@@ -102,7 +105,7 @@ class Chart(unittest.TestCase):
 
     def test_values_that_older_releases_lack_have_their_defaults(self):
         """`helm upgrade --reuse-values` does not read the new values.yaml."""
-        older = "peers=null,keepCutOffReplicas=null,unhealthyPodEvictionPolicy=null"
+        older = "etcd=null,peers=null,keepCutOffReplicas=null,unhealthyPodEvictionPolicy=null"
         for kind in ("StatefulSet", "PodDisruptionBudget", "ConfigMap", "Service"):
             self.assertEqual(self.render(kind, older), self.render(kind))
 
@@ -122,6 +125,25 @@ class Chart(unittest.TestCase):
             if each["spec"].get("type") == "LoadBalancer"
         ]
         self.assertEqual(names, ["a-db-kvorum-replica-0.west", "a-db-kvorum-replica-1.west"])
+
+    def test_the_etcd_port_is_closed_unless_it_is_enabled(self):
+        self.assertNotIn("etcd", self.options())
+        for enabled, ports in {"false": [], "true": [2379] * 5}.items():
+            settings = f"readReplicas.count=1,etcd.enabled={enabled}"
+            specs = [each["spec"] for each in self.render("Service", settings)]
+            specs += [pod["spec"]["containers"][0] for pod in self.pods(settings)]
+            found = [port for spec in specs for port in spec["ports"] if port["name"] == "etcd"]
+            self.assertEqual([port.get("port") or port["containerPort"] for port in found], ports)
+
+    def test_the_etcd_port_follows_the_tls_values(self):
+        for settings, wanted in {
+            "tls.enabled=false": [False, None],
+            "tls.enabled=true": [True, None],
+            "tls.enabled=true,config.etcd.auth_clients=optional": [True, "optional"],
+            "tls.enabled=true,tls.authClients=true": [True, "yes"],
+        }.items():
+            etcd = self.options("etcd.enabled=true", settings)["etcd"]
+            self.assertEqual([etcd["tls"], etcd.get("auth_clients")], wanted)
 
     def test_wrong_values_are_refused(self):
         for setting, word in {
@@ -145,6 +167,7 @@ class Chart(unittest.TestCase):
             "offsite.archive.destination=s3:a,archive.enabled=true": "set offsite.existingSecret",
             "config.server.port=1": "the chart sets server.port",
             "config.server.requirepass=a": "the chart sets server.requirepass",
+            "etcd.enabled=true,config.etcd.tls=true": "the chart sets etcd.tls",
             "config.raft.join=a": "the chart sets raft.join",
         }.items():
             with self.subTest(setting):

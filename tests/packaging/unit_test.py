@@ -101,6 +101,14 @@ class Units(UnitCase):
             harness.wait_until(lambda: OPENER.open(request), "it registers", ignore=OSError).close()
             harness.wait_until(lambda: run(*question) == "192.0.2.1", "the check passes", pause=0.1)
 
+    def test_the_packaged_options_can_open_the_etcd_port(self):
+        harness.require_program("etcdctl")
+        with self.service(PACKAGED_UNIT, PACKAGED_OPTIONS).running():
+            self.assertEqual(run("ss", "-Htln", "sport = 2379"), "")
+        with self.service(PACKAGED_UNIT, PACKAGED_OPTIONS + "etcd: {port: 2379}\n").running():
+            self.assertEqual(run("etcdctl", "put", "hello", "world"), "OK")
+            self.assertIn(" http://127.0.0.1:2379,", run("etcdctl", "member", "list"))
+
     def test_every_unit_overrides_the_data_folder_of_the_file(self):
         for unit in (PACKAGED_UNIT, RELEASED_UNIT):
             with self.subTest(unit.name), self.service(unit, "node: {data_dir: /srv/x}").running():

@@ -79,6 +79,10 @@ tls:
   # Whether clients need a certificate that ca.crt has signed. Metrics and probes need none.
   authClients: false
 
+etcd:
+  # Serves etcd's API on port 2379 of the pods and Services, with the same users and `tls` values.
+  enabled: false
+
 # Each voter, or each replica of a standby, takes verified backups and keeps them on a second volume.
 backup:
   # Kubernetes does not let an upgrade change this, or the volume.

@@ -51,6 +51,16 @@ http:
   bind: ["0.0.0.0", "-::"]
   port: 9379
   tls: {{ .Values.tls.enabled }}
+{{- if (.Values.etcd).enabled }}
+etcd:
+  # With this address, MemberList gives clients the name that the pod announces.
+  bind: ["0.0.0.0", "-::"]
+  port: 2379
+  tls: {{ .Values.tls.enabled }}
+  {{- if .Values.tls.authClients }}
+  auth_clients: "yes"
+  {{- end }}
+{{- end }}
 {{- if .Values.tls.enabled }}
 tls:
   port: 6379

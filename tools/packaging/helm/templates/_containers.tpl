@@ -75,6 +75,9 @@ securityContext:
     - {name: redis, containerPort: 6379}
     - {name: peer, containerPort: 7379}
     - {name: http, containerPort: 9379}
+    {{- if ($values.etcd).enabled }}
+    - {name: etcd, containerPort: 2379}
+    {{- end }}
   resources:
     {{- toYaml .values.resources | nindent 4 }}
   terminationMessagePolicy: FallbackToLogsOnError

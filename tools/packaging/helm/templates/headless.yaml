@@ -13,3 +13,6 @@ spec:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: peer, port: 7379, targetPort: peer}
     - {name: http, port: 9379, targetPort: http}
+    {{- if (.Values.etcd).enabled }}
+    - {name: etcd, port: 2379, targetPort: etcd}
+    {{- end }}

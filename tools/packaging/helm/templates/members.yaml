@@ -31,6 +31,9 @@ spec:
   ports:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: http, port: 9379, targetPort: http}
+    {{- if ($.Values.etcd).enabled }}
+    - {name: etcd, port: 2379, targetPort: etcd}
+    {{- end }}
     {{- with $.Values.service.extraPorts }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
