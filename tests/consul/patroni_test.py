@@ -2,89 +2,16 @@
 that loses kvorum steps down before the other one takes over."""
 
 import concurrent.futures
-import contextlib
-import glob
-import json
-import os
-import pathlib
-import pwd
-import shutil
-import subprocess
-import tempfile
 import threading
 
-import psycopg2
-from tests.clients import harness
 from tests.consul.kv_support import FailOverCase, entry, main, wait_until
-
-
-class Database:
-    def __init__(self, name, agent, folder):
-        programs = glob.glob("/usr/lib/postgresql/*/bin") or harness.missing("postgresql")
-        self.port = harness.free_port()
-        self.folder = pathlib.Path(folder)
-        address, api = f"127.0.0.1:{self.port}", f"127.0.0.1:{harness.free_port()}"
-        self.settings = {
-            "scope": "pg",
-            "name": name,
-            "consul": {"host": agent.address, "register_service": True},
-            "restapi": {"listen": api, "connect_address": api},
-            "watchdog": {"mode": "off"},
-            "bootstrap": {
-                "dcs": {"ttl": 30, "loop_wait": 2, "retry_timeout": 10},
-                "initdb": ["no-sync", {"auth": "trust"}],
-            },
-            "postgresql": {
-                "listen": address,
-                "connect_address": address,
-                "bin_dir": max(programs),
-                "data_dir": f"{folder}/data",
-                "pgpass": f"{folder}/pgpass",
-                "authentication": {
-                    "superuser": {"username": "postgres"},
-                    "replication": {"username": "replicator", "password": "secret"},
-                },
-                "basebackup": ["no-sync", {"checkpoint": "fast"}],
-                "parameters": {"unix_socket_directories": folder, "fsync": "off"},
-            },
-        }
-
-    def __enter__(self):
-        (self.folder / "patroni.yml").write_text(json.dumps(self.settings))
-        account = {}
-        if os.getuid() == 0:  # PostgreSQL refuses to run as root
-            account = {"user": "nobody", "group": pwd.getpwnam("nobody").pw_gid}
-            shutil.chown(self.folder, **account)
-        self.process = subprocess.Popen(
-            ["patroni", "patroni.yml"],
-            cwd=self.folder,
-            env={"PATH": "/usr/bin:/bin", "HOME": str(self.folder)},
-            preexec_fn=harness.die_with_parent,
-            **account,
-        )
-        return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        self.process.wait(120)
-
-    def ask(self, query):
-        """The first value of the result, or None after an error."""
-        address = f"host=127.0.0.1 port={self.port} user=postgres connect_timeout=10"
-        with contextlib.suppress(psycopg2.Error):
-            with contextlib.closing(psycopg2.connect(address)) as link, link:
-                cursor = link.cursor()
-                cursor.execute(query)
-                return cursor.fetchone()[0]
-
-    def is_primary(self):
-        return self.ask("select not pg_is_in_recovery()")
+from tests.programs.patroni import Database
 
 
 class Patroni(FailOverCase):
     def start(self, name, agent):
-        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="kvorum-patroni-"))
-        return self.enterContext(Database(name, agent, folder))
+        store = {"consul": {"host": agent.address, "register_service": True}}
+        return self.enterContext(Database(name, store, ttl=30, loop_wait=2, retry_timeout=10))
 
     def wait_advertised(self, database):
         def ports():
@@ -94,7 +21,6 @@ class Patroni(FailOverCase):
         wait_until(lambda: ports() == [database.port], "the registry has the primary")
 
     def test_there_are_never_two_primaries(self):
-        harness.require_program("patroni")
         old = self.start("old", self.first)
         wait_until(lambda: entry(self.first, "service/pg/leader"), "the first server leads")
         self.assertEqual(old.ask("create table t as select 1 as n; select 1"), 1)
