@@ -1,4 +1,4 @@
 kvorum_module(kvorum_etcd_api
-  SOURCES body.cc commands.cc errors.cc messages.cc requests.cc validation.cc
-  DEPENDS kvorum_base kvorum_protobuf
+  SOURCES body.cc commands.cc errors.cc messages.cc requests.cc tokens.cc validation.cc
+  DEPENDS kvorum_base kvorum_protobuf PkgConfig::LIBCRYPTO
 )

@@ -30,6 +30,17 @@ std::optional<Value> if_read(const ByteReader& reader, Value value) {
   return reader.ok() ? std::optional(std::move(value)) : std::nullopt;
 }
 
+void append_ranges(std::string& out, const std::vector<KeyRange>& ranges) {
+  for (const KeyRange& range : ranges) {
+    ByteWriter(out).string(range.key);
+    ByteWriter(out).string(range.end);
+  }
+}
+
+void read_ranges(ByteReader& reader, std::vector<KeyRange>& ranges) {
+  while (!reader.rest().empty()) ranges.push_back({reader.string(), reader.string()});
+}
+
 }  // namespace
 
 std::string Response::encode_front() const {
@@ -59,14 +70,27 @@ std::optional<Announcement> Announcement::decode(std::string_view bytes) {
 }
 
 std::string Summary::encode() const {
-  return varints(revision, floor, removed_to, aged, bytes);
+  return varints(revision, floor, removed_to, aged, bytes, keys, leases);
 }
 
 std::optional<Summary> Summary::decode(std::string_view bytes) {
   ByteReader reader(bytes);
   Summary s;
-  read_varints(reader, s.revision, s.floor, s.removed_to, s.aged, s.bytes);
+  read_varints(reader, s.revision, s.floor, s.removed_to, s.aged, s.bytes, s.keys, s.leases);
   return if_read(reader, s);
+}
+
+std::string WatchedRanges::encode() const {
+  std::string out;
+  append_ranges(out, ranges);
+  return out;
+}
+
+std::optional<WatchedRanges> WatchedRanges::decode(std::string_view bytes) {
+  ByteReader reader(bytes);
+  WatchedRanges watched;
+  read_ranges(reader, watched.ranges);
+  return if_read(reader, std::move(watched));
 }
 
 std::string SliceQuery::encode() const {
@@ -95,10 +119,7 @@ std::optional<Slice> Slice::decode(std::string_view bytes) {
 
 std::string ChangesQuery::encode() const {
   std::string out = varints(from.revision, from.change, through, with_previous);
-  for (const KeyRange& range : ranges) {
-    ByteWriter(out).string(range.key);
-    ByteWriter(out).string(range.end);
-  }
+  append_ranges(out, ranges);
   return out;
 }
 
@@ -106,7 +127,7 @@ std::optional<ChangesQuery> ChangesQuery::decode(std::string_view bytes) {
   ByteReader reader(bytes);
   ChangesQuery query;
   read_varints(reader, query.from.revision, query.from.change, query.through, query.with_previous);
-  while (!reader.rest().empty()) query.ranges.push_back({reader.string(), reader.string()});
+  read_ranges(reader, query.ranges);
   return if_read(reader, std::move(query));
 }
 

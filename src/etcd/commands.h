@@ -36,6 +36,10 @@ inline constexpr std::string_view kAnnounce = "etcd.announce";
 inline constexpr std::string_view kMembers = "etcd.members";
 // Takes an age in milliseconds, in decimal digits, or nothing. Replies with a Summary.
 inline constexpr std::string_view kSummary = "etcd.summary";
+// Takes nothing. Replies with a Summary that also counts the leases.
+inline constexpr std::string_view kCensus = "etcd.census";
+// Takes WatchedRanges. Replies with a Summary, unless the user may not read them.
+inline constexpr std::string_view kMayWatch = "etcd.maywatch";
 // SliceQuery and Slice.
 inline constexpr std::string_view kSlice = "etcd.slice";
 // ChangesQuery and Changes.
@@ -68,13 +72,25 @@ struct Summary {
   int64_t removed_to = 0;  // the space of a compaction up to this revision is free
   int64_t aged = 0;        // the revision that was current at that age; 0 if it is compacted
   uint64_t bytes = 0;
+  uint64_t keys = 0;
+  uint64_t leases = 0;
 
   std::string encode() const;
   static std::optional<Summary> decode(std::string_view bytes);
 };
 
+//   ranges = (key:string end:string)*
+struct WatchedRanges {
+  std::vector<KeyRange> ranges = {};
+
+  std::string encode() const;
+  static std::optional<WatchedRanges> decode(std::string_view bytes);
+};
+
 // Asks for the next fields of a Body::Run. `ids` may end in the middle of an id.
 struct SliceQuery {
+  static constexpr size_t kIdBytesMax = 16 << 10;
+
   uint32_t tag = 0;
   Form form = Form::kKeyValue;
   uint64_t revision_before = 0;

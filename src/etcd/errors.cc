@@ -41,6 +41,10 @@ constexpr FaultRow kFaults[] = {
     {Fault::kTimeout, Code::kUnavailable, "etcdserver: request timed out"},
     {Fault::kStopped, Code::kUnavailable, "etcdserver: server stopped"},
     {Fault::kNoAuth, Code::kFailedPrecondition, "etcdserver: authentication is not enabled"},
+    {Fault::kWrongPassword, Code::kInvalidArgument,
+     "etcdserver: authentication failed, invalid user ID or password"},
+    {Fault::kInvalidToken, Code::kUnauthenticated, "etcdserver: invalid auth token"},
+    {Fault::kBadTransferee, Code::kFailedPrecondition, "etcdserver: bad leader transferee"},
     {Fault::kTakesLong, Code::kResourceExhausted,
      "kvorum: the transaction reads the same keys too often; split it"},
 };

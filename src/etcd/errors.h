@@ -34,6 +34,9 @@ enum class Fault : uint8_t {
   kTimeout,
   kStopped,
   kNoAuth,
+  kWrongPassword,
+  kInvalidToken,
+  kBadTransferee,
   // Not etcd's: it has met too many rows. The front end repeats a quick read as a long read.
   kTakesLong,
 };

@@ -17,6 +17,9 @@ inline constexpr uint32_t kHeader = 1;
 namespace range {
 inline constexpr uint32_t kKvs = 2, kMore = 3, kCount = 4;
 }
+namespace range_stream {
+inline constexpr uint32_t kResponse = 1;
+}
 namespace put {
 inline constexpr uint32_t kPrevKv = 2;
 }
@@ -52,6 +55,9 @@ inline constexpr uint32_t kId = 1, kName = 2, kPeerUrls = 3, kClientUrls = 4, kI
 }
 namespace alarm {
 inline constexpr uint32_t kAlarms = 2, kMemberOfAlarm = 1, kTypeOfAlarm = 2;
+}
+namespace auth {
+inline constexpr uint32_t kToken = 2, kEnabled = 2;
 }
 namespace status {
 inline constexpr uint32_t kVersion = 2, kDbSize = 3, kLeader = 4, kRaftIndex = 5, kRaftTerm = 6,

@@ -65,6 +65,12 @@ bool read(std::string_view message, AlarmRequest& r) {
   int64_t member = 0;
   return read_fields(message, r.action, member, r.type);
 }
+bool read(std::string_view message, AuthenticateRequest& r) {
+  return read_fields(message, r.name, r.password);
+}
+bool read(std::string_view message, MoveLeaderRequest& r) {
+  return read_fields(message, r.target);
+}
 bool read(std::string_view message, EmptyRequest&) {
   return grpc::for_each_field(message, [](const Field&) { return true; });
 }
@@ -211,6 +217,8 @@ template Checked<LeaseRequest> decode(std::string_view);
 template Checked<TimeToLiveRequest> decode(std::string_view);
 template Checked<MemberListRequest> decode(std::string_view);
 template Checked<AlarmRequest> decode(std::string_view);
+template Checked<AuthenticateRequest> decode(std::string_view);
+template Checked<MoveLeaderRequest> decode(std::string_view);
 template Checked<EmptyRequest> decode(std::string_view);
 template Checked<WatchRequest> decode(std::string_view);
 

@@ -116,6 +116,15 @@ struct AlarmRequest {
   Type type = Type::kAny;
 };
 
+struct AuthenticateRequest {
+  std::string_view name;
+  std::string_view password;
+};
+
+struct MoveLeaderRequest {
+  uint64_t target = 0;
+};
+
 struct EmptyRequest {};
 
 struct WatchRequest {

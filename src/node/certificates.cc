@@ -13,7 +13,7 @@ namespace kvorum::server {
 
 namespace {
 
-constexpr std::array<std::string_view, 3> kCertificateUses = {"clients", "peers", "http"};
+constexpr std::array<std::string_view, 4> kCertificateUses = {"clients", "peers", "http", "etcd"};
 constexpr int64_t kCertificateDaySeconds = 86'400;
 constexpr int64_t kCertificateWarningDays = 30;
 
@@ -49,12 +49,14 @@ Status Certificates::configure(const Config& config) {
   std::array<std::optional<net::TlsOptions>, kUses> wanted;
   if (config.tls.port != 0) wanted[kClients] = server_tls(config.tls, config.tls.auth_clients);
   if (config.tls.peers) wanted[kPeers] = peer_tls(config.tls);
+  // Metrics and probes need no certificate, so the handshake only asks for one.
+  const ClientCertificates least =
+      clients_need_certificates(config) ? ClientCertificates::kOptional : ClientCertificates::kOff;
   if (config.http.tls || config.consul.tls) {
-    // Metrics and probes need no certificate, so the handshake only asks for one.
-    const ClientCertificates least = clients_need_certificates(config)
-                                         ? ClientCertificates::kOptional
-                                         : ClientCertificates::kOff;
     wanted[kHttp] = server_tls(config.tls, std::max(config.http.auth_clients, least));
+  }
+  if (config.etcd.port != 0 && config.etcd.tls) {
+    wanted[kEtcd] = server_tls(config.tls, std::max(config.etcd.auth_clients, least));
   }
   const std::lock_guard lock(loading_);
   auto sources = sources_;

@@ -21,7 +21,7 @@ namespace kvorum::server {
 class Certificates {
  public:
   struct Expiry {
-    std::string use;  // "clients", "peers" or "http"; with "_ca" for their authorities
+    std::string use;  // "clients", "peers", "http" or "etcd"; with "_ca" for their authorities
     int64_t unix_s = 0;
   };
 
@@ -36,10 +36,11 @@ class Certificates {
   std::shared_ptr<const net::TlsContext> for_clients() const { return current()[kClients]; }
   std::shared_ptr<const net::TlsContext> for_peers() const { return current()[kPeers]; }
   std::shared_ptr<const net::TlsContext> for_http() const { return current()[kHttp]; }
+  std::shared_ptr<const net::TlsContext> for_etcd() const { return current()[kEtcd]; }
   std::vector<Expiry> expiries() const;
 
  private:
-  enum Use : uint8_t { kClients, kPeers, kHttp, kUses };
+  enum Use : uint8_t { kClients, kPeers, kHttp, kEtcd, kUses };
   using Contexts = std::array<std::shared_ptr<const net::TlsContext>, kUses>;
 
   struct Source {

@@ -89,7 +89,8 @@ Status Node::open_consul() {
 
 Status Node::open_etcd() {
   if (config_.etcd.port == 0) return ok();
-  etcd_ = std::make_unique<EtcdPort>(*services_, ready_);
+  etcd_ = std::make_unique<EtcdPort>(*services_, certificates_, ready_);
+  if (http_) http_->report(etcd_->counters());
   return etcd_->listen();
 }
 

@@ -19,6 +19,7 @@
 #include "node/folder/data_folder.h"
 #include "node/folder/plain_file.h"
 #include "node/peers/own_address.h"
+#include "node/ports/etcd_port.h"
 #include "node/ports/http_port.h"
 #include "replica/disk_watch.h"
 #include "server/client/users/renamed_commands.h"
@@ -238,7 +239,10 @@ StartProblems check_start(const Config& config, bool has_data_dir_flag) {
     note(check_addresses("http.bind", config.http.bind));
   }
   if (config.consul.port != 0) note(check_addresses("consul.bind", config.consul.bind));
-  if (config.etcd.port != 0) note(check_addresses("etcd.bind", config.etcd.bind));
+  if (config.etcd.port != 0) {
+    note(EtcdPort::check(config.etcd));
+    note(check_addresses("etcd.bind", config.etcd.bind));
+  }
   if (config.dns.port != 0) {
     note(dns::Settings::from(config));
     note(check_addresses("dns.bind", config.dns.bind));

@@ -12,6 +12,7 @@ kvorum_process_test(etcd.more_faults SCRIPT faults_test.py
   ARGUMENTS BesideRedis AbandonedLease.test_it_expires_while_leaders_are_killed
   SECONDS 30 LOAD 2 LABELS etcd release)
 kvorum_process_test(etcd.port SCRIPT port_test.py SECONDS 12 LABELS etcd IN_CI_WITH address thread)
+kvorum_process_test(etcd.logins SCRIPT logins_test.py SECONDS 8 LABELS etcd IN_CI_WITH address)
 kvorum_process_test(etcd.maintenance SCRIPT maintenance_test.py SECONDS 20 LABELS etcd long)
 if(KVORUM_SANITIZE)
   return()

@@ -3,6 +3,7 @@ repeats nothing."""
 
 import ctypes
 import os
+import pathlib
 import queue
 import threading
 
@@ -132,12 +133,24 @@ class WatchStream(Stream):
 
 class Client:
     def __init__(
-        self, port, host="127.0.0.1", timeout=harness.REPLY_SECONDS, metadata=(), authority=None
+        self,
+        port,
+        host="127.0.0.1",
+        timeout=harness.REPLY_SECONDS,
+        metadata=(),
+        authority=None,
+        tls=None,
     ):
+        """`tls` has the paths of an authority's certificate, and maybe of a certificate and key."""
         self.port, self.timeout, self.metadata = port, timeout, list(metadata)
         options = OPTIONS | ({"grpc.default_authority": authority} if authority else {})
         target = f"ipv6:[{host}]:{port}" if ":" in host else f"ipv4:{host}:{port}"
-        self.channel = grpc.insecure_channel(target, list(options.items()))
+        if tls is None:
+            self.channel = grpc.insecure_channel(target, list(options.items()))
+            return
+        trusted, *own = (pathlib.Path(path).read_bytes() for path in tls)
+        credentials = grpc.ssl_channel_credentials(trusted, *reversed(own))
+        self.channel = grpc.secure_channel(target, credentials, list(options.items()))
 
     def __enter__(self):
         return self
@@ -165,6 +178,12 @@ class Client:
         except Failure as failure:
             return failure
 
+    def log_in(self, name, password):
+        """Later calls have the token, which it also returns."""
+        token = self.call("Authenticate", name=name, password=password).token
+        self.metadata = [("token", token)]
+        return token
+
     def stream(self, method):
         return Stream(self.channel, method, self.metadata, self.timeout)
 
@@ -173,6 +192,17 @@ class Client:
 
     def range(self, key, range_end=b"", **fields):
         return self.call("Range", key=key, range_end=range_end, **fields)
+
+    def range_chunks(self, key, range_end=b"", **fields):
+        with self.stream("RangeStream") as stream:
+            stream.send(key=key, range_end=range_end, **fields)
+            stream.half_close()
+            try:
+                while True:
+                    yield stream.receive().range_response
+            except Failure as end:
+                if end.code != 0:
+                    raise
 
     def put(self, key, value=b"", **fields):
         return self.call("Put", key=key, value=value, **fields)

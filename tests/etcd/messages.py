@@ -26,6 +26,7 @@ FIELDS = {
         sort_target:int32 serializable:bool keys_only:bool count_only:bool min_mod_revision:int64
         max_mod_revision:int64 min_create_revision:int64 max_create_revision:int64""",
     "RangeResponse": f"{HEADER} *kvs:KeyValue more:bool count:int64",
+    "RangeStreamResponse": "range_response:RangeResponse",
     "PutRequest": """key:bytes value:bytes lease:int64 prev_kv:bool ignore_value:bool
         ignore_lease:bool""",
     "PutResponse": f"{HEADER} prev_kv:KeyValue",
@@ -72,16 +73,17 @@ FIELDS = {
     "MoveLeaderResponse": HEADER,
     "AuthenticateRequest": "name:string password:string",
     "AuthenticateResponse": f"{HEADER} token:string",
+    "AuthStatusResponse": f"{HEADER} enabled:bool authRevision:uint64",
     "Empty": "",
 }
 
 SERVICES = {
-    "KV": "Range Put DeleteRange Txn Compact",
+    "KV": "Range RangeStream Put DeleteRange Txn Compact",
     "Watch": "Watch",
     "Lease": "LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases",
     "Cluster": "MemberList",
     "Maintenance": "Alarm Status Defragment MoveLeader",
-    "Auth": "Authenticate",
+    "Auth": "Authenticate AuthStatus",
 }
 PATHS = {
     method: f"/etcdserverpb.{service}/{method}"
@@ -130,6 +132,7 @@ def message(kind, /, **fields):
 def class_of(method, direction):
     """`direction` is Request or Response. An unknown method has empty messages."""
     name = "Compaction" if method == "Compact" else method
+    name = "Range" if (method, direction) == ("RangeStream", "Request") else name
     return CLASSES.get(name + direction, CLASSES["Empty"])
 
 

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """The etcd port as a part of one server: access, Redis clients, members and the audit log."""
 
+import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -31,6 +33,8 @@ CALLS = {
     "Status": {},
     "Alarm": {},
     "Defragment": {},
+    "RangeStream": {"key": b"k"},
+    "MoveLeader": {"targetID": 1},
 }
 
 
@@ -51,7 +55,7 @@ class Case(unittest.TestCase):
 
 
 class Access(Case):
-    def test_a_cluster_with_a_login_refuses_all_calls_and_ends_its_watches(self):
+    def test_a_cluster_with_a_login_refuses_strangers_and_ends_its_watches(self):
         self.start()
         with self.etcd.watch() as watch:
             watch.create(b"k")
@@ -59,11 +63,10 @@ class Access(Case):
             self.assertEqual(self.etcd.put(b"other").header.revision, 2)
             self.redis.call("CONFIG", "SET", "requirepass", "secret")
             self.assert_fails(NO_USER, watch.receive)
-        for method, fields in CALLS.items():
+        for method in CALLS.keys() - {"MemberList"}:
             with self.subTest(method):
-                self.assert_fails(NO_USER, self.etcd.call, method, **fields)
-        login = self.etcd.outcome("Authenticate", name="default", password="secret")
-        self.assertEqual(login.code, etcd.UNIMPLEMENTED)
+                self.assert_fails(NO_USER, self.etcd.call, method, **CALLS[method])
+        self.assertEqual(len(self.etcd.call("MemberList").members), 1)
         with self.etcd.watch() as watch:
             watch.request_progress()
             self.assert_fails(NO_USER, watch.receive)
@@ -96,6 +99,9 @@ class Access(Case):
                 refusal = stranger.outcome(method, **fields)
                 self.assertEqual(refusal.code, etcd.PERMISSION_DENIED, method)
                 self.assertIn("server.protected_mode", refusal.text)
+            self.redis.call("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
+            refusal = stranger.outcome("Authenticate", name="app", password="pw")
+            self.assertIn("server.protected_mode", refusal.text)
             self.redis.call("CONFIG", "SET", "protected-mode", "no")
             self.assertEqual(stranger.put(b"k").header.revision, 2)
             self.redis.call("CONFIG", "SET", "protected-mode", "yes")
@@ -198,6 +204,49 @@ class Operations(Case):
         self.assertEqual(refusal.code, etcd.UNAVAILABLE)
         self.assertIn("feature level 12", refusal.text)
 
+    def test_metrics_count_calls_watches_leases_and_the_size(self):
+        port = harness.free_port()
+        self.start("--http.port", str(port))
+        self.etcd.put(b"k", bytes(1000), lease=self.etcd.grant(600).ID)
+        self.etcd.compact(self.etcd.put(b"other").header.revision)
+        self.etcd.outcome("Put", key=b"k", lease=7)
+        watch = self.enterContext(self.etcd.watch())
+        watch.create(b"k", b"z", start_revision=3)
+        self.assertEqual(len(watch.events(1)), 1)
+        expected = {
+            'calls_total{method="Put"}': 3,
+            'failed_calls_total{code="NotFound"}': 1,
+            'call_duration_seconds_count{kind="write"}': 4,
+            "watches": 1,
+            "slow_watches": 0,
+            "event_messages_total": 1,
+            "revision": 3,
+            "compacted_revision": 3,
+            "keys": 2,
+            "leases": 1,
+            "size_bytes": self.etcd.status().dbSize,
+        }
+
+        def metrics():
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
+                connection.request("GET", "/metrics")
+                lines = connection.getresponse().read().decode().splitlines()
+            samples = dict(line.rsplit(" ", 1) for line in lines)
+            return {name: int(samples["kvorum_etcd_" + name]) for name in expected}
+
+        harness.wait_for_value(metrics, expected)
+
+    def test_any_member_moves_the_leader_to_a_voter(self):
+        with servers.Cluster(3, proxied=False) as cluster:
+            target = cluster.follower()
+            client = self.enterContext(servers.connect(target))
+            own_id = client.status().header.member_id
+            client.call("MoveLeader", targetID=own_id)
+            self.assertEqual(client.status().leader, own_id)
+            refused = (etcd.FAILED_PRECONDITION, "etcdserver: bad leader transferee")
+            for unknown in (0, 12345):
+                self.assert_fails(refused, client.call, "MoveLeader", targetID=unknown)
+
     def test_the_member_list_follows_the_ports_and_members_stay_equal(self):
         with servers.Cluster(3, proxied=False) as cluster:
             first, _, last = cluster.nodes
@@ -209,6 +258,11 @@ class Operations(Case):
 
             harness.wait_for_value(urls, sorted(map(servers.url, cluster.nodes)))
             client.put(b"k", b"v", lease=client.grant(600).ID)
+            for _ in range(2):
+                last.stop()
+                cluster.restore()
+                last.call("SET", "any", "write")
+                self.assertEqual(urls(), sorted(map(servers.url, cluster.nodes)))
             last.stop()
             del last.extra[last.extra.index("--etcd.port") :]
             cluster.restore()

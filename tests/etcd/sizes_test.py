@@ -48,6 +48,28 @@ class Sizes(unittest.TestCase):
         self.assertLess(peak_bytes(self.server) - before, 64 * MIB)
         self.assertEqual([event.kv.key for event in stalled.events(len(keys))], keys)
 
+    def test_the_chunks_of_a_range_stream_add_up_to_the_range(self):
+        self.start()
+        put_all(self.client, [b"k%05d" % number + bytes(2000) for number in range(3000)], b"v")
+        old = self.client.put(b"k00007", VALUE).header.revision
+        self.client.delete(b"k00100", b"k00200")
+        for fields in (
+            {},
+            {"keys_only": True},
+            {"count_only": True},
+            {"limit": 3},
+            {"limit": 1500, "revision": old},
+            {"sort_target": 3, "sort_order": 2},
+        ):
+            with self.subTest(fields):
+                chunks = list(self.client.range_chunks(b"k", b"l", **fields))
+                self.assertLess(max(chunk.ByteSize() for chunk in chunks), 2 * MIB)
+                self.assertFalse(any(c.HasField("header") or c.count or c.more for c in chunks[:-1]))
+                merged = chunks[0].FromString(b"".join(c.SerializeToString() for c in chunks))
+                self.assertTrue(merged == self.client.range(b"k", b"l", **fields))
+        with self.assertRaisesRegex(etcd.Failure, etcd.FUTURE):
+            list(self.client.range_chunks(b"k", b"l", revision=1000))
+
     def test_a_large_revision_arrives_whole_or_in_fragments(self):
         self.start()
         keys = [b"k%06d" % number for number in range(harness.sized(20_000, 500_000))]

@@ -10,7 +10,8 @@ namespace {
 
 bool reaches_all_databases(const CommandSpec& spec) {
   constexpr std::string_view kNames[] = {"flushall", "sync", "raft|backup", "raft|archive"};
-  return std::ranges::find(kNames, spec.name) != std::end(kNames);
+  // etcd's keys are in a database that no rule can name.
+  return std::ranges::find(kNames, spec.name) != std::end(kNames) || has_flag(spec, kFlagEtcd);
 }
 
 bool reaches_selected_database(const CommandSpec& spec) {

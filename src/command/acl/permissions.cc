@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "command/etcd/access.h"
 #include "command/introspection/categories.h"
 #include "command/introspection/key_specs.h"
 #include "command/parse.h"
@@ -46,9 +47,9 @@ std::optional<Denial> check_keys(const Patterns& allowed, const CommandSpec& spe
   // These name the history of changes, which shows each user only the keys that it may read.
   const bool reads_history = spec.group == "stream" && std::holds_alternative<Local>(spec.handler);
   if (allowed.all || reads_history) return std::nullopt;
-  // Only its handler knows which keys such a command concerns.
-  if (has_flag(spec, kFlagEtcd) && !allowed.contain("*", is_write(spec) ? kMayBoth : kMayRead)) {
-    return Denial{Reason::kKey, "*"};
+  if (has_flag(spec, kFlagEtcd)) {
+    const std::optional<std::string> key = mvcc::denied_key(allowed, spec, args[1]);
+    return key ? std::optional(Denial{Reason::kKey, *key}) : std::nullopt;
   }
   size_t position = 0;
   for (const auto& [key, flags] : flagged_keys_of(spec, args)) {

@@ -84,14 +84,36 @@ void read_query(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   result ? reply.bulk(*result) : reply.error(etcd::error_reply(result.error()));
 }
 
+etcd::Summary summary_of(const State& state) {
+  return {.revision = state.revision,
+          .floor = state.floor,
+          .removed_to = static_cast<int64_t>(state.removed_to.revision) - 1,
+          .bytes = state.bytes,
+          .keys = state.keys};
+}
+
 void read_summary(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
-  const State state = State::read(keys.view());
+  etcd::Summary summary = summary_of(State::read(keys.view()));
   const std::optional<uint64_t> age_ms = parse_number<uint64_t>(args[1]);
   const int64_t aged = age_ms ? revision_at(keys, keys.now() - std::min(keys.now(), *age_ms)) : 0;
-  reply.bulk(etcd::Summary{state.revision, state.floor,
-                           static_cast<int64_t>(state.removed_to.revision) - 1,
-                           aged > std::max<int64_t>(state.floor, 1) ? aged : 0, state.bytes}
-                 .encode());
+  summary.aged = aged > std::max<int64_t>(summary.floor, 1) ? aged : 0;
+  reply.bulk(summary.encode());
+}
+
+// The check of permissions has done the work.
+void read_for_watch(Keyspace& keys, Args, resp::ReplyWriter& reply) {
+  reply.bulk(summary_of(State::read(keys.view())).encode());
+}
+
+void read_census(Keyspace& keys, Args, resp::ReplyWriter& reply) {
+  Reader reader(keys);
+  reader.limit_rows(kNoLimit);
+  etcd::Summary summary = summary_of(reader.state());
+  reader.body().for_each(kLeases, {}, [&](std::string_view, std::string_view) {
+    ++summary.leases;
+    return reader.visit_rows();
+  });
+  if (!reply_if_exhausted(reader, reply)) reply.bulk(summary.encode());
 }
 
 // Their arguments may be secrets, so nothing shows them to Redis clients.
@@ -107,24 +129,27 @@ constexpr CommandSpec etcd_row(std::string_view name, Handler handler, uint32_t 
           .level = kEtcd};
 }
 
+// A write that uses a lease has kFlagSelectsKeys, because the keys of the lease decide who may.
 const CommandSpec kEtcdRows[] = {
     etcd_row(etcd::kQuickRange, Read{read_call<run_range, kQuickRowsMax>}),
     etcd_row(etcd::kLongRange, Read{read_call<run_range>}),
     etcd_row(etcd::kQuickReadTxn, Read{read_call<run_read_txn, kQuickRowsMax>}),
     etcd_row(etcd::kLongReadTxn, Read{read_call<run_read_txn>}),
-    etcd_row(etcd::kPut, Write{write_call<run_put>}, kFlagDenyOom | kFlagFast),
+    etcd_row(etcd::kPut, Write{write_call<run_put>}, kFlagDenyOom | kFlagFast | kFlagSelectsKeys),
     etcd_row(etcd::kDeleteRange, Write{write_call<run_delete>}),
-    etcd_row(etcd::kTxn, Write{write_call<run_txn>}, kFlagDenyOom),
+    etcd_row(etcd::kTxn, Write{write_call<run_txn>}, kFlagDenyOom | kFlagSelectsKeys),
     etcd_row(etcd::kCompact, Write{write_call<run_compact>}, kFlagFast),
     etcd_row(etcd::kAutoCompact, Write{write_call<run_compact>}, kFlagFast),
     etcd_row(etcd::kGrant, Write{write_call<run_grant>}, kFlagDenyOom | kFlagFast),
-    etcd_row(etcd::kRevoke, Write{write_call<run_revoke>}),
-    etcd_row(etcd::kKeepAlive, Write{write_call<run_keep_alive>}, kFlagFast),
+    etcd_row(etcd::kRevoke, Write{write_call<run_revoke>}, kFlagSelectsKeys),
+    etcd_row(etcd::kKeepAlive, Write{write_call<run_keep_alive>}, kFlagFast | kFlagSelectsKeys),
     etcd_row(etcd::kTimeToLive, Read{read_call<run_time_to_live>}),
     etcd_row(etcd::kLeases, Read{read_call<run_leases>}),
     etcd_row(etcd::kAnnounce, Write{write_call<run_announce>}, kFlagFast),
     etcd_row(etcd::kMembers, Read{read_call<run_members>}),
     etcd_row(etcd::kSummary, Read{read_summary}),
+    etcd_row(etcd::kCensus, Read{read_census}),
+    etcd_row(etcd::kMayWatch, Read{read_for_watch}),
     etcd_row(etcd::kSlice, Read{read_query<etcd::SliceQuery, read_slice>}),
     etcd_row(etcd::kChanges, Read{read_query<etcd::ChangesQuery, read_changes>}),
     etcd_row(kRedisView, Read{read_view}, 0, -2),

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "command/etcd/access.h"
 #include "command/etcd/handlers.h"
 #include "state/mvcc/compaction.h"
 #include "state/mvcc/leases.h"
@@ -35,8 +36,10 @@ Outcome check_revision(const Reader& reader, int64_t revision) {
   return revision < reader.state().floor ? Outcome(Fault::kCompacted) : std::nullopt;
 }
 
-bool lacks_lease(Reader& reader, const etcd::PutRequest& put) {
-  return put.lease != 0 && !find_lease(reader.body().keys(), put.lease);
+Outcome check_lease(Reader& reader, const etcd::PutRequest& put) {
+  if (put.lease == 0) return std::nullopt;
+  if (!find_lease(reader.body().keys(), put.lease)) return Fault::kLeaseNotFound;
+  return may_share_lease(reader, put.lease) ? std::nullopt : Outcome(Fault::kDenied);
 }
 
 bool lacks_key(Reader& reader, const etcd::PutRequest& put) {
@@ -133,7 +136,7 @@ class TxnRun {
       if (const auto* nested = std::get_if<TxnRequest>(&op.request)) choose(*nested);
       const auto* put = std::get_if<etcd::PutRequest>(&op.request);
       if (put != nullptr && !put_fault_) {
-        if (lacks_lease(reader_, *put)) put_fault_ = Fault::kLeaseNotFound;
+        put_fault_ = check_lease(reader_, *put);
         if (lacks_key(reader_, *put)) put_fault_ = Fault::kKeyNotFound;
       }
       const auto* range = std::get_if<etcd::RangeRequest>(&op.request);
@@ -195,7 +198,7 @@ Outcome run_range(Reader& reader, const etcd::RangeRequest& request, Responder& 
 }
 
 Outcome run_put(Writer& writer, const etcd::PutRequest& request, Responder& out) {
-  if (lacks_lease(writer, request)) return Fault::kLeaseNotFound;
+  if (const Outcome fault = check_lease(writer, request)) return fault;
   if (lacks_key(writer, request)) return Fault::kKeyNotFound;
   apply_put(writer, request, out);
   return std::nullopt;

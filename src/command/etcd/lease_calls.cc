@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "command/etcd/access.h"
 #include "command/etcd/handlers.h"
 #include "state/mvcc/leases.h"
 
@@ -20,6 +21,7 @@ Outcome run_grant(Writer& writer, const etcd::GrantRequest& request, Responder& 
 Outcome run_revoke(Writer& writer, const etcd::LeaseRequest& request, Responder&) {
   const std::optional<Lease> lease = find_lease(writer.body().keys(), request.id);
   if (!lease) return etcd::Fault::kLeaseNotFound;
+  if (!may_use_leased_keys(writer, lease->id, acl::kMayWrite)) return etcd::Fault::kDenied;
   revoke_lease(writer, *lease);
   return std::nullopt;
 }
@@ -28,6 +30,7 @@ Outcome run_revoke(Writer& writer, const etcd::LeaseRequest& request, Responder&
 Outcome run_keep_alive(Writer& writer, const etcd::LeaseRequest& request, Responder& out) {
   Keyspace& keys = writer.body().keys();
   const std::optional<Lease> lease = find_lease(keys, request.id);
+  if (lease && !may_share_lease(writer, lease->id)) return etcd::Fault::kDenied;
   if (lease) renew_lease(keys, *lease);
   out.fields()
       .number(lease_field::kId, request.id)
@@ -48,6 +51,7 @@ Outcome run_time_to_live(Reader& reader, const etcd::TimeToLiveRequest& request,
       .number(lease_field::kTtl, static_cast<int64_t>(left_ms / 1000))
       .number(lease_field::kGrantedTtl, lease->ttl_s);
   if (!request.keys) return std::nullopt;
+  if (!may_use_leased_keys(reader, lease->id, acl::kMayRead)) return etcd::Fault::kDenied;
   const Joined prefix = lease_key(lease->id);
   reader.body().for_each(kLeasedKeys, prefix, [&](std::string_view row, std::string_view) {
     if (!row.starts_with(prefix.view())) return false;

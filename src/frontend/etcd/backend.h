@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "etcd/commands.h"
 #include "etcd/messages.h"
@@ -12,6 +13,13 @@
 #include "net/address.h"
 
 namespace kvorum::etcd {
+
+// For whom a link stands.
+struct Client {
+  net::Endpoints endpoints;
+  std::string user = {};  // empty: it has no token
+  std::string token = {};
+};
 
 class Backend {
  public:
@@ -29,8 +37,8 @@ class Backend {
 
   virtual ~Backend() = default;
 
-  // The node treats the link as a client that has connected with these endpoints.
-  virtual std::unique_ptr<Link> link_for(const net::Endpoints& client, Reads reads) = 0;
+  // The node treats the link as if that client had connected and logged in.
+  virtual std::unique_ptr<Link> link_for(const Client& client, Reads reads) = 0;
   // A link that may do everything. Its reads are local.
   virtual std::unique_ptr<Link> own_link() = 0;
 

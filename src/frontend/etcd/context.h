@@ -7,8 +7,9 @@
 #include <unordered_set>
 
 #include "frontend/etcd/backend.h"
+#include "frontend/etcd/counters.h"
 #include "frontend/etcd/feed.h"
-#include "frontend/etcd/hosts.h"
+#include "frontend/etcd/logins.h"
 #include "net/event_loop.h"
 
 namespace kvorum::etcd {
@@ -18,6 +19,7 @@ class Stream;
 struct ServiceOptions {
   std::chrono::milliseconds progress_interval{};
   std::chrono::milliseconds compaction_age{};  // 0: no automatic compaction
+  bool has_metrics = false;
 };
 
 struct Context {
@@ -27,11 +29,17 @@ struct Context {
     backend.header(revision).append_to(bytes);
     return bytes;
   }
+  // Every status with which a call ends passes here.
+  grpc::Status counted(grpc::Status status) const {
+    if (!status.ok()) counters->note_failure(status.code);
+    return status;
+  }
 
   net::EventLoop& loop;
   Backend& backend;
   const ServiceOptions options;
-  Hosts hosts{backend};
+  const std::shared_ptr<Counters> counters = std::make_shared<Counters>();
+  Logins logins{backend};
   const std::unique_ptr<Link> slices = backend.own_link();
   Feed feed{loop, backend};
   std::unordered_set<Stream*> streams = {};

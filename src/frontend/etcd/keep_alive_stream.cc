@@ -19,7 +19,7 @@ class KeepAliveStream final : public Stream {
     std::string only_id;  // unknown fields would take room in the log
     grpc::MessageWriter(only_id).number(1, request->id);
     renewals_.push_back(
-        host_->link(Lane::kWrites).ask(kKeepAlive, std::move(only_id), [this](const Reply& reply) {
+        login_->link(Lane::kWrites).ask(kKeepAlive, std::move(only_id), [this](const Reply& reply) {
           on_renewed(reply);
         }));
     pace_input(renewals_.size());
@@ -48,8 +48,9 @@ class KeepAliveStream final : public Stream {
 
 }  // namespace
 
-std::shared_ptr<grpc::CallHandler> make_keep_alive_stream(Context& context, grpc::Call& call) {
-  return std::make_shared<KeepAliveStream>(context, call);
+std::shared_ptr<grpc::CallHandler> make_keep_alive_stream(Context& context, grpc::Call& call,
+                                                          std::shared_ptr<Login> login) {
+  return std::make_shared<KeepAliveStream>(context, call, std::move(login));
 }
 
 }  // namespace kvorum::etcd

@@ -17,10 +17,14 @@ grpc::Status status_of(const client::Error& error) {
   using client::ErrorKind;
   using grpc::Code;
   const std::string_view message = error.message;
-  if (const std::optional<Fault> fault = fault_in(message)) return status_of(*fault);
+  if (const std::optional<Fault> fault = fault_in(message)) {
+    return status_of(fault == Fault::kNoAuth ? Fault::kInvalidToken : *fault);
+  }
   switch (error.kind) {
     case ErrorKind::kUnauthenticated:
       return status_of(Fault::kNoUser);
+    case ErrorKind::kWrongPassword:
+      return status_of(Fault::kInvalidToken);
     case ErrorKind::kDenied:
       return status_of(Fault::kDenied);
     case ErrorKind::kProtectedMode:

@@ -17,7 +17,7 @@ using Reply = client::Expected<std::string_view>;
 
 // Its sender owns it, and destroys it to lose interest. A write may then happen or not.
 struct Query {
-  std::string_view command;
+  std::string_view command;  // a subcommand follows after a space
   std::string argument;
   std::function<void(const Reply&)> done;
 };
@@ -35,6 +35,8 @@ class Link {
     send(query);
     return query;
   }
+  // Whether the node has ever accepted the token of its client.
+  virtual bool has_logged_in() const { return false; }
 
  private:
   virtual void send(const QueryHandle& query) = 0;

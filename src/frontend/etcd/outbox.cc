@@ -10,7 +10,6 @@ namespace {
 
 // Shorter bytes are copied faster than they are shared.
 constexpr size_t kSharedBytesMin = 1024;
-constexpr size_t kSliceIdBytesMax = 16 << 10;
 constexpr size_t kPaddingBytesMin = 5;
 constexpr size_t kPaddingBytesMax = 1 << 20;
 
@@ -103,7 +102,7 @@ bool Outbox::continue_message(const Message& message) {
     return false;
   }
   const SliceQuery query{run.tag, run.form, at.revision,
-                         std::string_view(run.ids).substr(at.id_bytes, kSliceIdBytesMax)};
+                         std::string_view(run.ids).substr(at.id_bytes, SliceQuery::kIdBytesMax)};
   slice_ = slices_.ask(kSlice, query.encode(), [this](const Reply& reply) { on_slice(reply); });
   return false;
 }

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "frontend/etcd/census.h"
 #include "frontend/etcd/context.h"
 #include "frontend/etcd/own_writes.h"
 #include "grpc/call.h"
@@ -17,12 +18,15 @@ class Service {
 
   // Null if it has finished the call.
   std::shared_ptr<grpc::CallHandler> accept(grpc::Call& call);
+  std::shared_ptr<const Counters> counters() const { return context_.counters; }
 
  private:
+  Checked<std::shared_ptr<Login>> login_for(const grpc::Call& call, std::string_view name);
   void tick();
 
   Context context_;
   OwnWrites own_writes_{context_};
+  Census census_{context_};
   net::Timer tick_timer_;
   net::Timer sweep_timer_;
 };

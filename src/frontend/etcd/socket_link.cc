@@ -12,8 +12,11 @@ constexpr size_t kBytesPerQuery = 1024;
 
 }  // namespace
 
-SocketLink::SocketLink(net::EventLoop& loop, std::function<void(net::Fd)> accept)
+SocketLink::SocketLink(net::EventLoop& loop, std::function<void(net::Fd)> accept, std::string user,
+                       std::string token)
     : accept_(std::move(accept)),
+      user_(std::move(user)),
+      token_(std::move(token)),
       lost_timer_(loop, [this] { fail_lost(); }),
       link_(loop, *this, {.bulk_bytes_max = SIZE_MAX}) {}
 
@@ -25,15 +28,35 @@ void SocketLink::send(const QueryHandle& query) {
 
 void SocketLink::send_waiting() {
   while (!waiting_.empty() && lost_.empty() && sent_bytes_ < kSentBytesMax) {
+    if (!token_.empty() && (login_ != LoginStep::kDone || !link_.is_open())) return log_in();
     const QueryHandle query = waiting_.front().lock();
     waiting_.pop_front();
     if (!query) continue;
     sent_bytes_ += sent_.emplace_back(Sent{query, query->argument.size() + kBytesPerQuery}).bytes;
-    client::Request request(2);
-    request[0] = query->command;
-    request[1] = std::move(query->argument);
+    const size_t space = query->command.find(' ');
+    client::Request request;
+    request.reserve(3);
+    request.emplace_back(query->command.substr(0, space));
+    if (space != std::string_view::npos) request.emplace_back(query->command.substr(space + 1));
+    request.push_back(std::move(query->argument));
     link_.call({&request, 1}, [this](const resp::Value& value) { on_reply(value); });
   }
+}
+
+void SocketLink::log_in() {
+  if (std::exchange(login_, LoginStep::kSent) == LoginStep::kSent) return;
+  const client::Request request{"AUTH", user_, token_};
+  link_.call({&request, 1}, [this](const resp::Value& value) { on_login(value); });
+}
+
+void SocketLink::on_login(const resp::Value& value) {
+  if (value.is_error()) {
+    link_.close();
+    return on_link_lost(client::classify(value.text));
+  }
+  login_ = LoginStep::kDone;
+  has_logged_in_ = true;
+  send_waiting();
 }
 
 void SocketLink::on_reply(const resp::Value& value) {
@@ -43,7 +66,11 @@ void SocketLink::on_reply(const resp::Value& value) {
   if (!value.is_error()) {
     if (query) query->done(std::string_view(value.text));
   } else {
-    const client::Error error = client::classify(value.text);
+    client::Error error = client::classify(value.text);
+    if (error.kind == client::ErrorKind::kUnauthenticated && !token_.empty()) {
+      error.kind = client::ErrorKind::kWrongPassword;  // the token has lapsed
+      if (login_ == LoginStep::kDone) login_ = LoginStep::kNeeded;
+    }
     // The node has turned the connection away, which answers all its queries.
     if (error.kind == client::ErrorKind::kTooManyClients) {
       link_.close();
@@ -58,6 +85,9 @@ void SocketLink::on_reply(const resp::Value& value) {
 void SocketLink::on_link_lost(const client::Error& error) {
   for (const Sent& sent : std::exchange(sent_, {})) lost_.emplace_back(sent.query, error);
   sent_bytes_ = 0;
+  if (std::exchange(login_, LoginStep::kNeeded) == LoginStep::kSent) {
+    for (const auto& query : std::exchange(waiting_, {})) lost_.emplace_back(query, error);
+  }
   lost_timer_.once({});
 }
 

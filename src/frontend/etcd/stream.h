@@ -18,10 +18,15 @@ inline bool requires_leader(const grpc::Call& call) {
 
 class Stream : public grpc::CallHandler {
  public:
-  Stream(Context& context, grpc::Call& call)
+  struct Watches {
+    size_t open = 0;
+    size_t parked = 0;
+  };
+
+  Stream(Context& context, grpc::Call& call, std::shared_ptr<Login> login)
       : context_(context),
         call_(call),
-        host_(context.hosts.of(call.endpoints())),
+        login_(std::move(login)),
         outbox_(call, *context.slices, true),
         requires_leader_(requires_leader(call)) {
     context.streams.insert(this);
@@ -34,6 +39,7 @@ class Stream : public grpc::CallHandler {
   virtual void tick(bool has_leader) {
     if (requires_leader_ && !has_leader) end(status_of(Fault::kNoLeader));
   }
+  virtual void count_watches(Watches&) const {}
   void on_shutdown() final { end(status_of(Fault::kStopped)); }
 
  protected:
@@ -41,7 +47,9 @@ class Stream : public grpc::CallHandler {
   static constexpr size_t kOpenRequestsMax = 1024;
   static constexpr uint64_t kBacklogBytesMax = 8 << 20;
 
-  virtual void end(grpc::Status status) { outbox_.finish(std::move(status)); }
+  virtual void end(grpc::Status status) {
+    if (!outbox_.is_finished()) outbox_.finish(context_.counted(std::move(status)));
+  }
   void pace_input(size_t open_requests) {
     const bool is_backlogged = outbox_.backlog_bytes() >= kBacklogBytesMax;
     if (is_backlogged) call_.want_drained();
@@ -50,14 +58,16 @@ class Stream : public grpc::CallHandler {
 
   Context& context_;
   grpc::Call& call_;
-  const std::shared_ptr<Host> host_;
+  const std::shared_ptr<Login> login_;
   Outbox outbox_;
 
  private:
   const bool requires_leader_;
 };
 
-std::shared_ptr<grpc::CallHandler> make_watch_stream(Context& context, grpc::Call& call);
-std::shared_ptr<grpc::CallHandler> make_keep_alive_stream(Context& context, grpc::Call& call);
+std::shared_ptr<grpc::CallHandler> make_watch_stream(Context& context, grpc::Call& call,
+                                                     std::shared_ptr<Login> login);
+std::shared_ptr<grpc::CallHandler> make_keep_alive_stream(Context& context, grpc::Call& call,
+                                                          std::shared_ptr<Login> login);
 
 }  // namespace kvorum::etcd

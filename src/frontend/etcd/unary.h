@@ -1,4 +1,5 @@
-// The calls of etcd's API that have one request and one response. For the port's thread.
+// The calls of etcd's API that have one request and one response, which RangeStream sends in
+// chunks. For the port's thread.
 #pragma once
 
 #include <memory>
@@ -8,7 +9,9 @@
 
 namespace kvorum::etcd {
 
-// For any method that is no stream. One that the port does not serve fails with the reason.
-std::shared_ptr<grpc::CallHandler> make_unary_call(Context& context, grpc::Call& call);
+// For any method that takes no stream of requests. One that the port does not serve fails with the
+// reason.
+std::shared_ptr<grpc::CallHandler> make_unary_call(Context& context, grpc::Call& call,
+                                                   std::shared_ptr<Login> login);
 
 }  // namespace kvorum::etcd

@@ -25,8 +25,9 @@ constexpr size_t kProgressRequestsMax = 1024;
 
 class WatchStream final : public Stream, private Watcher {
  public:
-  WatchStream(Context& context, grpc::Call& call)
-      : Stream(context, call), progress_due_(context.loop.now() + options().progress_interval) {
+  WatchStream(Context& context, grpc::Call& call, std::shared_ptr<Login> login)
+      : Stream(context, call, std::move(login)),
+        progress_due_(context.loop.now() + options().progress_interval) {
     check_access();
   }
   ~WatchStream() override { remove_all(); }
@@ -39,6 +40,10 @@ class WatchStream final : public Stream, private Watcher {
     return held_bytes_ + compacted_.size() * kCompactedIdBytes + outbox_.held_bytes();
   }
   void tick(bool has_leader) override;
+  void count_watches(Watches& all) const override {
+    all.open += watches_.size();
+    all.parked += parked_.size();
+  }
 
  private:
   struct OwnWatch : Watch {
@@ -52,6 +57,8 @@ class WatchStream final : public Stream, private Watcher {
     // A creation waits for the state of the node.
     QueryHandle query = {};
     Summary state = {};
+    uint64_t checked_version = 0;
+    bool is_denied = false;
   };
 
   bool takes_events(Watch& watch) override;
@@ -115,7 +122,9 @@ void WatchStream::check_access() {
     resume_parked();
     run_requests();
   };
-  access_query_ = host_->link(Lane::kLocalReads).ask(kSummary, {}, done);
+  WatchedRanges watched;
+  for (const auto& [id, watch] : watches_) watched.ranges.push_back(watch.topic->key.range());
+  access_query_ = login_->link(Lane::kLocalReads).ask(kMayWatch, watched.encode(), done);
 }
 
 void WatchStream::on_message(std::string_view message) {
@@ -140,15 +149,19 @@ void WatchStream::on_message(std::string_view message) {
 }
 
 void WatchStream::ask_for_state(OpenRequest& open, Lane lane) {
-  open.query = host_->link(lane).ask(kSummary, {}, [this, &open, lane](const Reply& reply) {
+  const auto done = [this, &open, lane](const Reply& reply) {
     if (!reply && reply.error().is_temporary() && lane != Lane::kLocalReads) {
       return ask_for_state(open, Lane::kLocalReads);
     }
     open.query.reset();
-    if (!reply) return end(status_of(reply.error()));
-    open.state = Summary::decode(*reply).value();
+    open.is_denied = !reply && reply.error().kind == client::ErrorKind::kDenied;
+    if (!reply && !open.is_denied) return end(status_of(reply.error()));
+    open.state = reply ? Summary::decode(*reply).value() : Summary{feed().head()};
     run_requests();
-  });
+  };
+  open.checked_version = context_.backend.access_version();
+  open.query =
+      login_->link(lane).ask(kMayWatch, WatchedRanges{{open.topic.range()}}.encode(), done);
 }
 
 void WatchStream::run_requests() {
@@ -170,6 +183,8 @@ void WatchStream::run_requests() {
 std::string_view WatchStream::refusal_of(const OpenRequest& open) const {
   const KeyRange range = open.topic.range();
   const int64_t id = open.request.id;
+  if (open.is_denied)
+    return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
   if (open.request.start_revision < 0) {
     return "etcdserver: mvcc: required revision has been compacted";
   }
@@ -199,6 +214,11 @@ void WatchStream::create(OpenRequest& open) {
   if (!refusal.empty()) return;
   const int64_t start = request.start_revision;
   if (start != 0 && start < open.state.floor) return send_compacted(id, open.state.floor);
+  // The stream's own check may be newer, but it has not covered this range.
+  if (open.checked_version != context_.backend.access_version()) {
+    checked_version_.reset();
+    access_query_.reset();
+  }
   OwnWatch& watch = watches_[id];
   watch.watcher = this;
   watch.id = id;
@@ -267,6 +287,7 @@ void WatchStream::on_events(Watch& watch, const std::vector<EventMessage>& messa
     grpc::MessageWriter(front).flag(watch_field::kFragment, &message != &messages.back());
     outbox_.send(std::move(front), message.events);
   }
+  context_.counters->event_messages.fetch_add(messages.size(), std::memory_order_relaxed);
   sent_revision_ = std::max(sent_revision_, messages.back().revision);
   static_cast<OwnWatch&>(watch).has_had_events = true;
 }
@@ -319,8 +340,9 @@ void WatchStream::tick(bool has_leader) {
 
 }  // namespace
 
-std::shared_ptr<grpc::CallHandler> make_watch_stream(Context& context, grpc::Call& call) {
-  return std::make_shared<WatchStream>(context, call);
+std::shared_ptr<grpc::CallHandler> make_watch_stream(Context& context, grpc::Call& call,
+                                                     std::shared_ptr<Login> login) {
+  return std::make_shared<WatchStream>(context, call, std::move(login));
 }
 
 }  // namespace kvorum::etcd

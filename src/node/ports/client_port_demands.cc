@@ -11,11 +11,12 @@ std::string_view unmet_demand(const Config& config, const net::Connection& conne
   if (clients_need_certificates(config)) {
     return connection.encrypted()
                ? "this node serves only clients with a certificate; present one"
-               : "this node serves only clients with a certificate; set http.tls or consul.tls for "
-                 "this port, and present one";
+               : "this node serves only clients with a certificate; set http.tls, consul.tls or "
+                 "etcd.tls for this port, and present one";
   }
   if (connection.encrypted() || connection.peer_is_loopback()) return {};
-  return "this node serves other machines only over TLS; set http.tls or consul.tls for this port";
+  return "this node serves other machines only over TLS; set http.tls, consul.tls or etcd.tls for "
+         "this port";
 }
 
 }  // namespace kvorum::server

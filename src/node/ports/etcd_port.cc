@@ -12,16 +12,13 @@
 #include "node/ports/listening.h"
 #include "node/ports/relayed_clients.h"
 #include "server/client/loop_group.h"
+#include "server/session/certified_users.h"
+#include "server/session/etcd_links.h"
 #include "server/topology/topology.h"
 
 namespace kvorum::server {
 
 namespace {
-
-// The port reads replies as they come, and its queries are limited.
-constexpr PortPolicy etcd_policy(Consistency consistency) {
-  return {.relays_etcd = true, .consistency = consistency, .output_limit = OutputBufferLimit{}};
-}
 
 uint64_t leading_digits_of(std::string_view cluster) {
   constexpr size_t kHexDigits = 16;
@@ -31,15 +28,24 @@ uint64_t leading_digits_of(std::string_view cluster) {
   return number;
 }
 
-grpc::ServerOptions server_options(const NodeServices& node, const Config& config) {
+grpc::ServerOptions server_options(const NodeServices& node, const Config& config,
+                                   const Certificates& certificates) {
   grpc::ServerOptions options;
   options.connections_max = config.etcd.max_connections;
   options.message_bytes_max = etcd::kMessageBytesMax;
-  options.refusal = [&node](const net::Connection& connection) -> std::string_view {
-    if (unmet_demand(node.settings.started(), connection).empty()) return {};
-    return "kvorum: this node demands TLS of this client, and the etcd port has none";
+  options.refusal = [&node](const net::Connection& connection) {
+    return unmet_demand(*node.settings.snapshot(), connection);
+  };
+  if (!config.etcd.tls) return options;
+  options.tls = [&certificates] { return certificates.for_etcd(); };
+  options.certified_users = [&node](const net::Connection& connection) {
+    return certified_users(connection, *node.settings.snapshot());
   };
   return options;
+}
+
+std::string scheme_of(const Config::Etcd& options) {
+  return options.tls ? "https://" : "http://";
 }
 
 // The host under which clients reach the port: the first bound address that other machines can use.
@@ -56,15 +62,16 @@ std::string advertised_host(const Config::Etcd& options, const std::string& anno
 
 }  // namespace
 
-EtcdPort::EtcdPort(NodeServices& node, const std::atomic<bool>& serving)
+EtcdPort::EtcdPort(NodeServices& node, const Certificates& certificates,
+                   const std::atomic<bool>& serving)
     : node_(node),
       serving_(serving),
       config_(node.settings.snapshot()),
       cluster_id_(leading_digits_of(node.identity.cluster)),
       service_(loop_, *this,
                {std::chrono::milliseconds(config_->etcd.progress_interval_ms),
-                std::chrono::seconds(config_->etcd.auto_compaction_s)}),
-      server_(loop_, server_options(node, *config_),
+                std::chrono::seconds(config_->etcd.auto_compaction_s), config_->http.port != 0}),
+      server_(loop_, server_options(node, *config_, certificates),
               [this](grpc::Call& call) { return service_.accept(call); }),
       memory_(node, loop_) {
   memory_.add("etcd", server_);
@@ -76,8 +83,16 @@ EtcdPort::EtcdPort(NodeServices& node, const std::atomic<bool>& serving)
   node.loops.on_applied([this] { on_applied(); });
 }
 
+Status EtcdPort::check(const Config::Etcd& options) {
+  if (!options.tls && options.auth_clients != ClientCertificates::kOff) {
+    return fail("etcd.auth_clients has no effect without TLS: set etcd.tls");
+  }
+  return ok();
+}
+
 Status EtcdPort::listen() {
-  return listen_on("etcd", config_->etcd, server_, "etcd's API at http://");
+  if (Status valid = check(config_->etcd); !valid) return valid;
+  return listen_on("etcd", config_->etcd, server_, "etcd's API at " + scheme_of(config_->etcd));
 }
 
 void EtcdPort::start() {
@@ -115,24 +130,18 @@ void EtcdPort::on_applied() {
   if (woken_for_.exchange(now) != now) loop_.waker().wake();
 }
 
-std::unique_ptr<etcd::Link> EtcdPort::link_for(const net::Endpoints& client, Reads reads) {
-  static constexpr PortPolicy kLinearizable = etcd_policy(Consistency::kLinearizable);
-  static constexpr PortPolicy kLocal = etcd_policy(Consistency::kEventual);
-  return std::make_unique<etcd::SocketLink>(loop_, [this, client, reads](net::Fd socket) {
-    admit_relayed(node_, std::move(socket), client, reads == Reads::kLocal ? kLocal : kLinearizable,
+std::unique_ptr<etcd::Link> EtcdPort::link_for(const etcd::Client& client, Reads reads) {
+  const PortPolicy& policy = reads == Reads::kLocal ? kLocalEtcdLink : kLinearizableEtcdLink;
+  const auto accept = [this, from = client.endpoints, &policy](net::Fd socket) {
+    admit_relayed(node_, std::move(socket), from, policy,
                   node_.settings.snapshot()->server.max_clients);
-  });
+  };
+  return std::make_unique<etcd::SocketLink>(loop_, accept, client.user, client.token);
 }
 
 std::unique_ptr<etcd::Link> EtcdPort::own_link() {
-  static constexpr PortPolicy kOwn = [] {
-    PortPolicy policy = etcd_policy(Consistency::kEventual);
-    policy.login = PortPolicy::Login::kNone;
-    policy.of_node = true;
-    return policy;
-  }();
   return std::make_unique<etcd::SocketLink>(loop_, [this](net::Fd socket) {
-    admit_relayed(node_, std::move(socket), {"etcd:0", "etcd:0", true}, kOwn);
+    admit_relayed(node_, std::move(socket), {"etcd:0", "etcd:0", true}, kOwnEtcdLink);
   });
 }
 
@@ -178,7 +187,7 @@ std::optional<etcd::Announcement> EtcdPort::announcement() const {
   const Topology::Member* self = topology->find(topology->self);
   const std::string host =
       advertised_host(config_->etcd, self != nullptr ? self->client.host : "127.0.0.1");
-  own.urls.push_back("http://" + net::Address{host, config_->etcd.port, {}}.text());
+  own.urls.push_back(scheme_of(config_->etcd) + net::Address{host, config_->etcd.port, {}}.text());
   return own;
 }
 

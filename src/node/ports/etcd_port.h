@@ -10,6 +10,7 @@
 
 #include "frontend/etcd/service.h"
 #include "grpc/server.h"
+#include "node/certificates.h"
 #include "node/ports/port_memory.h"
 
 namespace kvorum::server {
@@ -17,10 +18,12 @@ namespace kvorum::server {
 class EtcdPort final : private etcd::Backend, private Stage {
  public:
   // `serving`: whether the node has finished its start.
-  EtcdPort(NodeServices& node, const std::atomic<bool>& serving);
+  EtcdPort(NodeServices& node, const Certificates& certificates, const std::atomic<bool>& serving);
   ~EtcdPort() override { stop(); }
 
+  static Status check(const Config::Etcd& options);
   Status listen();
+  std::shared_ptr<const etcd::Counters> counters() const { return service_.counters(); }
   void start();
   // A planned stop: call this regularly until it returns true. The port sends its clients to other
   // members, and answers the calls that have begun, for at most `patience`.
@@ -28,7 +31,7 @@ class EtcdPort final : private etcd::Backend, private Stage {
   void stop();
 
  private:
-  std::unique_ptr<etcd::Link> link_for(const net::Endpoints& client, Reads reads) override;
+  std::unique_ptr<etcd::Link> link_for(const etcd::Client& client, Reads reads) override;
   std::unique_ptr<etcd::Link> own_link() override;
   int64_t revision() const override;
   void set_watching(bool watching) override { is_watching_.store(watching); }

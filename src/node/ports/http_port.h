@@ -26,6 +26,9 @@ class HttpPort final : private http::Backend {
   void report(std::shared_ptr<const consul::Counters> counters) {
     samples_.consul = std::move(counters);
   }
+  void report(std::shared_ptr<const etcd::Counters> counters) {
+    samples_.etcd = std::move(counters);
+  }
   void report(std::shared_ptr<const RegistryCounters> counters) {
     samples_.registry = std::move(counters);
   }

@@ -194,6 +194,41 @@ void consul_metrics(http::MetricsText& out, const consul::Counters& counters) {
   out.gauge("consul_sessions", counters.sessions, "Sessions in the cluster.");
 }
 
+void etcd_metrics(http::MetricsText& out, const etcd::Counters& counters) {
+  using grpc::Code;
+  static constexpr std::pair<Code, std::string_view> kFailures[] = {
+      {Code::kInvalidArgument, "InvalidArgument"},
+      {Code::kNotFound, "NotFound"},
+      {Code::kPermissionDenied, "PermissionDenied"},
+      {Code::kResourceExhausted, "ResourceExhausted"},
+      {Code::kFailedPrecondition, "FailedPrecondition"},
+      {Code::kOutOfRange, "OutOfRange"},
+      {Code::kUnimplemented, "Unimplemented"},
+      {Code::kInternal, "Internal"},
+      {Code::kUnavailable, "Unavailable"},
+      {Code::kDataLoss, "DataLoss"},
+      {Code::kUnauthenticated, "Unauthenticated"}};
+  out.begin("etcd_calls_total", "counter", "Calls of the etcd port that have begun.");
+  for (size_t i = 0; i < counters.calls.size(); ++i) {
+    out.sample(http::label("method", etcd::kMethodNames[i]), counters.calls[i]);
+  }
+  out.begin("etcd_failed_calls_total", "counter", "Calls that were answered with an error.");
+  for (const auto& [code, name] : kFailures) {
+    out.sample(http::label("code", name), counters.failed_calls[static_cast<size_t>(code)]);
+  }
+  out.begin("etcd_call_duration_seconds", "histogram", "From a call until its response begins.");
+  out.durations(http::label("kind", "read"), counters.reads.buckets(), counters.reads.sum_ns());
+  out.durations(http::label("kind", "write"), counters.writes.buckets(), counters.writes.sum_ns());
+  out.gauge("etcd_watches", counters.watches, "Open watches of the etcd port.");
+  out.gauge("etcd_slow_watches", counters.parked_watches, "Watches that wait for their client.");
+  out.counter("etcd_event_messages_total", counters.event_messages, "Responses with events.");
+  out.gauge("etcd_revision", counters.revision, "The current revision of etcd's keys.");
+  out.gauge("etcd_compacted_revision", counters.compacted_revision, "The last compaction.");
+  out.gauge("etcd_keys", counters.keys, "etcd's keys.");
+  out.gauge("etcd_leases", counters.leases, "etcd's leases.");
+  out.gauge("etcd_size_bytes", counters.bytes, "etcd's keys, values and uncompacted changes.");
+}
+
 void registry_metrics(http::MetricsText& out, const RegistryCounters& counters) {
   out.gauge("registry_loaded", counters.loaded ? 1 : 0, "Whether this node holds the registry.");
   out.begin("registry_instances", "gauge", "Instances by their health, including their node's.");
@@ -254,6 +289,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
   error_metrics(out, samples.loops);
   dns_metrics(out, *samples.dns);
   consul_metrics(out, *samples.consul);
+  etcd_metrics(out, *samples.etcd);
   registry_metrics(out, *samples.registry);
   probe_metrics(out, samples.registry->probes);
   duration_metrics(out, node.state, samples.loops);

@@ -7,6 +7,7 @@
 
 #include "frontend/consul/counters.h"
 #include "frontend/dns/counters.h"
+#include "frontend/etcd/counters.h"
 #include "node/certificates.h"
 #include "node/ports/registry_counters.h"
 #include "raft/core.h"
@@ -25,6 +26,7 @@ struct MetricSamples {
   std::shared_ptr<const kvorum::dns::Counters> dns = std::make_shared<kvorum::dns::Counters>();
   std::shared_ptr<const kvorum::consul::Counters> consul =
       std::make_shared<kvorum::consul::Counters>();
+  std::shared_ptr<const kvorum::etcd::Counters> etcd = std::make_shared<kvorum::etcd::Counters>();
   std::shared_ptr<const RegistryCounters> registry = std::make_shared<RegistryCounters>();
   uint64_t unresponsive_parts = 0;
   bool ready = false;

@@ -266,7 +266,7 @@ Session& ClientLoop::add_session(std::unique_ptr<Client> client, net::Connection
   ++context_.stats.connections_accepted;
   reset(session);
   session.login.certificate_pending =
-      connection.encrypted() && port.login == PortPolicy::Login::kUsers;
+      (connection.encrypted() || port.relays_etcd) && port.login == PortPolicy::Login::kUsers;
   return session;
 }
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "resp/reply_parser.h"
-#include "server/session/port_policy.h"
+#include "server/session/etcd_links.h"
 #include "tests/sim/cluster/node_loops.h"
 #include "tests/sim/etcd/tamper.h"
 #include "tests/sim/simulation.h"
@@ -15,19 +15,6 @@ namespace kvorum::sim {
 namespace {
 
 constexpr std::chrono::milliseconds kEtcdProgressInterval{200};
-
-constexpr server::PortPolicy policy_of_link(Consistency consistency, bool of_node) {
-  using Login = server::PortPolicy::Login;
-  return {.login = of_node ? Login::kNone : Login::kUsers,
-          .of_node = of_node,
-          .relays_etcd = true,
-          .consistency = consistency,
-          .output_limit = OutputBufferLimit{}};
-}
-
-constexpr server::PortPolicy kLinearizableLink = policy_of_link(Consistency::kLinearizable, false);
-constexpr server::PortPolicy kLocalLink = policy_of_link(Consistency::kEventual, false);
-constexpr server::PortPolicy kOwnLink = policy_of_link(Consistency::kEventual, true);
 
 }  // namespace
 
@@ -138,14 +125,15 @@ void SimEtcdPort::pass_output() {
   std::erase_if(calls_, [](const auto& call) { return call->is_over(); });
 }
 
-std::unique_ptr<etcd::Link> SimEtcdPort::link_for(const net::Endpoints&, Reads reads) {
+std::unique_ptr<etcd::Link> SimEtcdPort::link_for(const etcd::Client&, Reads reads) {
   const bool is_local =
       reads == Reads::kLocal || simulation_.mutation() == Mutation::kEtcdReadLocally;
-  return std::make_unique<PipeLink>(*this, is_local ? kLocalLink : kLinearizableLink);
+  return std::make_unique<PipeLink>(
+      *this, is_local ? server::kLocalEtcdLink : server::kLinearizableEtcdLink);
 }
 
 std::unique_ptr<etcd::Link> SimEtcdPort::own_link() {
-  return std::make_unique<PipeLink>(*this, kOwnLink);
+  return std::make_unique<PipeLink>(*this, server::kOwnEtcdLink);
 }
 
 int64_t SimEtcdPort::revision() const {

@@ -35,7 +35,7 @@ class SimEtcdPort final : public LoopStepper, private etcd::Backend {
   void feed() override;
   void pass_output() override;
 
-  std::unique_ptr<etcd::Link> link_for(const net::Endpoints& client, Reads reads) override;
+  std::unique_ptr<etcd::Link> link_for(const etcd::Client& client, Reads reads) override;
   std::unique_ptr<etcd::Link> own_link() override;
   int64_t revision() const override;
   void set_watching(bool watching) override { is_watching_ = watching; }

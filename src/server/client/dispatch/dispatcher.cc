@@ -184,7 +184,7 @@ std::string Dispatcher::refusal(const Session& session, const Call& call) const 
   const CommandSpec& spec = *call.spec;
   if (gate_.needs_login(session, call)) return std::string(kLoginRequired);
   // Such a link also carries the calls of clients that connect later.
-  if (session.port->relays_etcd) {
+  if (session.port->relays_etcd && session.account->user.name == command::acl::kDefaultUser) {
     const std::string_view denied = refusal_of_stranger(session, context_.config(), true);
     if (!denied.empty()) return std::string(denied);
   }

@@ -64,7 +64,10 @@ bool UserGate::needs_login(const Session& session, const Call& call) const {
       !users_.logs_in_by_setting(session, spec, call.args)) {
     return true;
   }
-  return (may_watch(spec) || has_flag(spec, command::kFlagBlocking)) && has_lapsed_login(session);
+  // A link of the etcd port carries the calls of clients that connect later.
+  const bool needs_valid_login = may_watch(spec) || has_flag(spec, command::kFlagBlocking) ||
+                                 (session.port->relays_etcd && !logs_in(call));
+  return needs_valid_login && has_lapsed_login(session);
 }
 
 std::optional<Verdict> UserGate::pace_login(Session& session, const Call& call) {

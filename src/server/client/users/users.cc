@@ -7,6 +7,8 @@
 #include "command/acl/permissions.h"
 #include "command/acl/user_versions.h"
 #include "config/client_ports.h"
+#include "etcd/errors.h"
+#include "etcd/tokens.h"
 #include "net/connection.h"
 #include "server/client/cluster/cluster_share.h"
 #include "server/client/connection_drain.h"
@@ -18,6 +20,7 @@
 #include "server/peer_services.h"
 #include "server/reads/read_rules.h"
 #include "server/session/authentication.h"
+#include "server/session/certified_users.h"
 #include "server/settings/option_settings.h"
 #include "server/watch/watch_channel.h"
 
@@ -51,14 +54,6 @@ void add_configured_protection(acl::User& user, const Config& config, const Node
 
 bool see_the_same(const Account& one, const Account& other) {
   return acl::covers(one.readable, other.readable) && acl::covers(other.readable, one.readable);
-}
-
-std::vector<std::string> certified_users(const Session& session, const Config& config) {
-  const CertificateUser field = config.tls.auth_clients_user;
-  if (field == CertificateUser::kOff) return {};
-  return session.connection->certified_names(field == CertificateUser::kUri
-                                                 ? net::CertificateField::kUri
-                                                 : net::CertificateField::kCommonName);
 }
 
 // For PortPolicy::Login::kPassword. It may see no key.
@@ -323,7 +318,7 @@ void Users::confirm(Session& session) {
 
 void Users::try_certificate(Session& session) {
   if (session.connection->handshaking()) return;
-  const std::vector<std::string> names = certified_users(session, loop_.config());
+  const std::vector<std::string> names = certified_users(*session.connection, loop_.config());
   session.login.certificate_pending = !names.empty();
   for (const std::string& name : names) {
     std::shared_ptr<const Account> account = find(name);
@@ -338,8 +333,22 @@ void Users::try_certificate(Session& session) {
 void Users::give_up_certificate(Session& session) {
   confirm(session);
   if (!std::exchange(session.login.certificate_pending, false)) return;
-  const std::vector<std::string> names = certified_users(session, loop_.config());
+  const std::vector<std::string> names = certified_users(*session.connection, loop_.config());
   if (!names.empty()) note_denial(session, names.front(), {acl::Denial::Reason::kCertificate, ""});
+}
+
+std::string Users::hash_of_login(const Session& session, std::string_view name,
+                                 std::string_view secret) const {
+  if (!session.port->relays_etcd) return acl::hash_password(secret);
+  const std::shared_ptr<const Account> account = find(name);
+  std::vector<std::string> hashes;
+  if (account != nullptr) hashes = account->user.password_hashes;
+  // No password has this hash. It makes an unknown name take as long as a wrong token.
+  constexpr std::string_view kNoHash = "none";
+  if (hashes.empty()) hashes.emplace_back(kNoHash);
+  const auto found = std::ranges::find_if(
+      hashes, [secret](const std::string& hash) { return etcd::token_has_password(secret, hash); });
+  return found != hashes.end() ? *found : std::string(kNoHash);
 }
 
 // An unknown name takes as long as a wrong password.
@@ -347,6 +356,11 @@ bool Users::is_right(const Session& session, std::string_view name,
                      std::string_view password) const {
   if (uses_port_password(session)) return session.account->user.accepts(password);
   const std::shared_ptr<const Account> account = find(name);
+  if (session.port->relays_etcd) {
+    const std::string hash = hash_of_login(session, name, password);
+    return account != nullptr &&
+           acl::Caller{Login::kPassword, name, hash}.may_log_in_as(account->user);
+  }
   if (account == nullptr) return acl::User().accepts(password);
   // The node's own clients come with its option.
   if (session.port->of_node && name == acl::kDefaultUser && has_other_password() &&
@@ -381,8 +395,8 @@ bool Users::log_in(Session& session, std::string_view name, std::string_view pas
   std::shared_ptr<const Account> account = find(name);
   // That `default` accepts any password may be outdated.
   if (!account->is_open() || name != acl::kDefaultUser) session.login.provisional = false;
-  const std::string hash = acl::hash_password(password);
-  if (session.port->relays_http) session.login.password_hash = hash;
+  const std::string hash = hash_of_login(session, name, password);
+  if (session.port->relays_http || session.port->relays_etcd) session.login.password_hash = hash;
   logins_.note(session, session.port->of_node ? acl::Caller{Login::kCertificate, name}
                                               : acl::Caller{Login::kPassword, name, hash});
   switch_account(session, std::move(account));
@@ -402,7 +416,9 @@ void Users::switch_account(Session& session, std::shared_ptr<const Account> acco
 
 // Clients give up after WRONGPASS, but the cluster may have this user.
 std::string_view Users::login_refusal(const Session& session) const {
-  return preliminary_ && !uses_port_password(session) ? replica::kStillJoining : kWrongPassword;
+  static const std::string kNoLogins = etcd::error_reply(etcd::Fault::kNoAuth);
+  if (preliminary_ && !uses_port_password(session)) return replica::kStillJoining;
+  return session.port->relays_etcd && !are_protected(session) ? kNoLogins : kWrongPassword;
 }
 
 // Permissions
