@@ -1,26 +1,22 @@
-// Where the members serve etcd's API. An announcement holds for one incarnation of its node, so a
-// member that restarts without the port loses its URLs.
+// Where the members serve etcd's API. An announcement holds through restarts, because clients
+// replace their endpoints with the list. It ends when its member starts without the port.
 
 #include <algorithm>
 #include <string>
 
 #include "command/etcd/handlers.h"
+#include "command/settings/settings_ledger.h"
 
 namespace kvorum::command::mvcc {
 
 namespace {
 
-uint64_t incarnation_of(Reader& reader, uint64_t node) {
-  const storage::Proposer* proposer =
-      reader.body().keys().view().applied_state().find_proposer(raft::NodeId(node));
-  return proposer == nullptr ? 0 : proposer->incarnation;
-}
-
-std::vector<std::string> announced_urls(Reader& reader, uint64_t node) {
-  const uint64_t incarnation = incarnation_of(reader, node);
-  ByteReader row(reader.body().find(kAnnounced, NumberBytes::u64_be(node)).value_or(""));
-  if (row.varint() != incarnation) return {};
-  return etcd::Announcement::decode(row.rest()).value_or(etcd::Announcement()).urls;
+std::vector<std::string> announced_urls(Reader& reader, const SettingsLedger& starts,
+                                        uint64_t node) {
+  if (starts.lacks_etcd_port(node)) return {};
+  const std::string_view row =
+      reader.body().find(kAnnounced, NumberBytes::u64_be(node)).value_or("");
+  return etcd::Announcement::decode(row).value_or(etcd::Announcement()).urls;
 }
 
 }  // namespace
@@ -35,14 +31,14 @@ Outcome run_announce(Writer& writer, const etcd::Announcement& own, Responder&) 
     }
     return true;
   });
-  body.put(kAnnounced, NumberBytes::u64_be(own.node),
-           Joined(NumberBytes::varint(incarnation_of(writer, own.node)), own.encode()));
+  body.put(kAnnounced, NumberBytes::u64_be(own.node), own.encode());
   return std::nullopt;
 }
 
 Outcome run_members(Reader& reader, const etcd::Announcement& own, Responder& out) {
   namespace field = etcd::field::member;
   const raft::Configuration cluster = *reader.body().keys().view().applied_state().configuration;
+  const SettingsLedger starts = SettingsLedger::read(reader.body().keys().view());
   for (const raft::Member& member : cluster.members) {
     const uint64_t node = member.id.value();
     std::string entry;
@@ -53,7 +49,8 @@ Outcome run_members(Reader& reader, const etcd::Announcement& own, Responder& ou
     if (!member.peer_address.empty()) {
       fields.bytes(field::kPeerUrls, "kvorum://" + member.peer_address);
     }
-    for (const std::string& url : node == own.node ? own.urls : announced_urls(reader, node)) {
+    for (const std::string& url :
+         node == own.node ? own.urls : announced_urls(reader, starts, node)) {
       fields.bytes(field::kClientUrls, url);
     }
     fields.flag(field::kIsLearner, std::ranges::count(cluster.learners, member.id) > 0);

@@ -83,6 +83,7 @@ std::string SettingsReport::encode() const {
   writer.varint(static_cast<uint64_t>(source));
   write_settings(writer, options);
   write_strings(writer, registry_prefixes);
+  writer.varint(serves_etcd ? 1 : 0);
   writer.varint(saves);
   write_settings(writer, saved);
   write_settings(writer, rewritten);
@@ -96,6 +97,7 @@ std::optional<SettingsReport> SettingsReport::decode(std::string_view bytes) {
                         reader.varint() != 0, static_cast<UserSource>(reader.varint())};
   if (!read_settings_into(reader, report.options)) return std::nullopt;
   report.registry_prefixes = read_strings(reader);
+  report.serves_etcd = reader.varint() != 0;
   report.saves = reader.varint();
   const bool valid = read_settings_into(reader, report.saved) &&
                      read_settings_into(reader, report.rewritten) &&
@@ -136,6 +138,7 @@ SettingsLedger SettingsLedger::decode(std::string_view bytes) {
       for (uint64_t& digest : digests) digest = reader.varint();
     }
     member.registry_prefixes = read_strings(reader);
+    member.serves_etcd = reader.varint() != 0;
   }
   return ledger;
 }
@@ -162,6 +165,7 @@ std::string SettingsLedger::encode() const {
       for (const uint64_t digest : digests) writer.varint(digest);
     }
     write_strings(writer, member.registry_prefixes);
+    writer.varint(member.serves_etcd ? 1 : 0);
   }
   return bytes;
 }
@@ -213,7 +217,7 @@ Settings SettingsLedger::hear_start(const SettingsReport& report, const Settings
                                     const raft::Configuration& cluster) {
   const auto known = members_.find(report.node);
   const Start start{report, known == members_.end() ? nullptr : &known->second, current, cluster};
-  Member now{report.run, 0, report.source, {}, {}, report.registry_prefixes};
+  Member now{report.run, 0, report.source, {}, {}, report.registry_prefixes, report.serves_etcd};
   std::set<std::string> names;
   for (const auto& [name, value] : report.options) {
     now.options[name] = setting_digest(name, value);

@@ -24,8 +24,8 @@ enum class UserSource : uint8_t {
   kRedis,  // Redis' options, where a missing user is a removed user
 };
 
-//   report   = node run is_late imposes_users source options:settings prefixes saves saved:settings
-//              rewritten:settings wanted:settings
+//   report   = node run is_late imposes_users source options:settings prefixes serves_etcd saves
+//              saved:settings rewritten:settings wanted:settings
 //   settings = count (name:string value:string)*
 // Numbers are varints.
 struct SettingsReport {
@@ -37,6 +37,7 @@ struct SettingsReport {
   UserSource source = UserSource::kUnknown;
   Settings options = {};  // those that were given at the start
   std::vector<std::string> registry_prefixes = {};
+  bool serves_etcd = false;
   // How often the node has saved or loaded its users since the start, and what its file has now.
   uint64_t saves = 0;
   Settings saved = {};
@@ -48,7 +49,7 @@ struct SettingsReport {
 };
 
 //   kAfterBodies "O" -> count by_option:string* count shared:string* member*
-//   member = node run saves source count (name:string digest)* count had* prefixes
+//   member = node run saves source count (name:string digest)* count had* prefixes serves_etcd
 //   had    = name:string count digest*
 class SettingsLedger {
  public:
@@ -58,6 +59,10 @@ class SettingsLedger {
   std::string encode() const;
 
   bool knows(uint64_t node) const { return members_.contains(node); }
+  // Whether the member's last start was without etcd.port.
+  bool lacks_etcd_port(uint64_t node) const {
+    return knows(node) && !members_.at(node).serves_etcd;
+  }
   // Of all members.
   std::set<std::string> registry_prefixes() const;
 
@@ -86,6 +91,7 @@ class SettingsLedger {
     // members' files.
     std::map<std::string, std::vector<uint64_t>, std::less<>> had;
     std::vector<std::string> registry_prefixes;
+    bool serves_etcd = false;
 
     std::optional<uint64_t> option(std::string_view name) const;
     bool has_had(std::string_view name, uint64_t digest) const;

@@ -30,7 +30,7 @@ inline constexpr EventId kBody{1, UINT32_MAX};
 //   kLeases       lease:u64be         -> see leases.h
 //   kLeasedKeys   lease:u64be key     -> (nothing)
 //   kMarks        time:u64be          -> revision:varint   that was current until then
-//   kAnnounced    node:u64be          -> incarnation:varint announcement
+//   kAnnounced    node:u64be          -> announcement
 enum Table : char {
   kState = 's',
   kKeys = 'k',

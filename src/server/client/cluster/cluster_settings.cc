@@ -31,7 +31,8 @@ command::SettingsReport ClusterSettings::make_report(storage::View& view) const 
                                  .is_late = node.settings_progress.has_legacy_change.load(),
                                  .source = user_source_of(started, node.settings.has_file()),
                                  .options = given_settings(started, node.initial_users),
-                                 .registry_prefixes = node.registry_prefixes};
+                                 .registry_prefixes = node.registry_prefixes,
+                                 .serves_etcd = started.etcd.port != 0};
   report.imposes_users = report.source == command::UserSource::kRedis && !has_users_record(started);
   const bool is_held_back =
       !view.applied_state().configuration->level.is_served() ||
