@@ -122,10 +122,10 @@ class Permissions(UserCase):
         generator = random.Random(1)
         letters = [b"\x01", b"a", b"b", b"\xff"]
         words = [*letters, *(one + other for one in letters for other in letters)]
-        probes = [word + end for word in words for end in (b"", b"\0", b"\2", b"c")] + [b"c", b"\x02"]
+        probes = [word + end for word in [b"", *words] for end in (b"", b"\0", b"\2", b"c")]
         allowed_ranges = 0
         for _ in range(20):
-            rules = [generator.choice(words) + generator.choice([b"", b"*", b"*"]) for _ in range(5)]
+            rules = [w + generator.choice([b"", b"*", b"*"]) for w in generator.sample(words, 5)]
             app = self.user("app", *(b"~" + rule for rule in rules))
 
             def allows(key, rules=rules):

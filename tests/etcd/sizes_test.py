@@ -64,7 +64,8 @@ class Sizes(unittest.TestCase):
             with self.subTest(fields):
                 chunks = list(self.client.range_chunks(b"k", b"l", **fields))
                 self.assertLess(max(chunk.ByteSize() for chunk in chunks), 2 * MIB)
-                self.assertFalse(any(c.HasField("header") or c.count or c.more for c in chunks[:-1]))
+                for chunk in chunks[:-1]:
+                    self.assertFalse(chunk.HasField("header") or chunk.count or chunk.more)
                 merged = chunks[0].FromString(b"".join(c.SerializeToString() for c in chunks))
                 self.assertTrue(merged == self.client.range(b"k", b"l", **fields))
         with self.assertRaisesRegex(etcd.Failure, etcd.FUTURE):
