@@ -124,7 +124,7 @@ class Permissions(UserCase):
         words = [*letters, *(one + other for one in letters for other in letters)]
         probes = [word + end for word in [b"", *words] for end in (b"", b"\0", b"\2", b"c")]
         allowed_ranges = 0
-        for _ in range(20):
+        for _ in range(40):
             rules = [w + generator.choice([b"", b"*", b"*"]) for w in generator.sample(words, 5)]
             app = self.user("app", *(b"~" + rule for rule in rules))
 
