@@ -18,9 +18,10 @@ from tests.kubernetes.render_test import run, yaml
 ARCHIVE = "/var/lib/kvorum-backups/archive"
 # By namespace. They run at the same time.
 RELEASES = {
-    "plain": "archive.enabled=true",
+    "plain": "archive.enabled=true,etcd.enabled=true",
     "tls": "tls.enabled=true,tls.authClients=true,archive.enabled=true,voters.count=1,"
-    "voters.site=a,readReplicas.count=1,readReplicas.site=b",
+    "voters.site=a,readReplicas.count=1,readReplicas.site=b,etcd.enabled=true,"
+    "config.tls.auth_clients_user=CN",
     "maintenance": "maintenance=true,voters.count=1",
 }
 RCLONE_CONF = b"[near]\ntype = alias\nremote = /tmp\n"
@@ -111,6 +112,39 @@ def run_hook(kubelet, hook):
     wait(kubelet, what, lambda: hook.get("status", {}).get("phase") == "Succeeded")
 
 
+def use_etcd_port(kubelet, namespace):
+    """Logs in through the Service, and then follows MemberList to each pod."""
+    harness.require_program("etcdctl")
+    pods = [pod for pod in kubelet.pods.values() if pod.namespace == namespace]
+    members = [pod for pod in pods if "kvorum" in pod.containers]
+    node, domain = members[0].containers["kvorum"], f"{namespace}.svc.{kubelet.names.domain}"
+    scheme = "https" if namespace == "tls" else "http"
+    command = ["etcdctl", f"--endpoints={scheme}://db-kvorum.{domain}:2379"]
+    if namespace == "tls":
+        files = {"cacert": "ca.crt", "cert": "tls.crt", "key": "tls.key"}
+        command += [f"--{flag}=/etc/kvorum-tls/{file}" for flag, file in files.items()]
+    login = [*command, f"--user=default:{node.variables['REDISCLI_AUTH']}"]
+    check.equal(f"{namespace}: etcdctl writes", node.execute(*login, "put", "a", "b"), "OK\n")
+    statuses = json.loads(node.execute(*login, "endpoint", "status", "--cluster", "-w", "json"))
+    check.equal(
+        f"{namespace}: etcdctl reaches every member",
+        sorted(each["Endpoint"] for each in statuses),
+        sorted(f"{scheme}://{pod.name}.db-kvorum-headless.{domain}:2379" for pod in members),
+    )
+    check.raises(
+        f"{namespace}: etcdctl needs a login",
+        RuntimeError,
+        lambda: node.execute(*command, "get", "a"),
+        "user name is empty",
+    )
+    if namespace == "tls":
+        flags = [word for each in command[2:] for word in each.split("=")]
+        node.execute("redis-cli", "--tls", *flags, *"acl setuser db-kvorum on ~a +@read".split())
+        endpoint = "--endpoints=https://localhost:2379"
+        found = node.execute("etcdctl", endpoint, *command[2:], "get", "a")
+        check.equal("tls: etcdctl logs in by its certificate", found, "a\nb\n")
+
+
 def delete_pods(kubelet):
     pods = kubelet.pods.values()
     for pod in pods:
@@ -129,6 +163,8 @@ def main():
             run_containers(kubelet)
             for hook in hooks:
                 run_hook(kubelet, hook)
+            for namespace in ("plain", "tls"):
+                use_etcd_port(kubelet, namespace)
             delete_pods(kubelet)
         except BaseException:
             kubelet.show_logs()
