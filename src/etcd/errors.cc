@@ -47,6 +47,8 @@ constexpr FaultRow kFaults[] = {
     {Fault::kBadTransferee, Code::kFailedPrecondition, "etcdserver: bad leader transferee"},
     {Fault::kTakesLong, Code::kResourceExhausted,
      "kvorum: the transaction reads the same keys too often; split it"},
+    {Fault::kImporting, Code::kUnavailable,
+     "kvorum: an import is unfinished; let 'kvorum import' finish, or send RAFT IMPORT ABANDON"},
 };
 
 constexpr std::string_view kFaultWord = "ETCD ";

@@ -39,6 +39,7 @@ enum class Fault : uint8_t {
   kBadTransferee,
   // Not etcd's: it has met too many rows. The front end repeats a quick read as a long read.
   kTakesLong,
+  kImporting,  // not etcd's either
 };
 
 template <class T>

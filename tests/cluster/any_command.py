@@ -52,6 +52,7 @@ TEMPLATES = {
     "raft|archive": ["FORGET nothing"],
     "raft|backup": [""],
     "raft|demote": ["1"],
+    "raft|import": ["JUMP", "ABANDON", "STEP {key}"],
     "raft|move": ["nowhere"],
     "raft|promote": ["1"],
     "raft|remove": ["1"],

@@ -15,6 +15,7 @@ MEMBERSHIP = "It changes the members of the cluster, and its work does not depen
 LEFT_OUT = {
     "shutdown": "It ends the node on purpose.",
     **{f"raft|{name}": MEMBERSHIP for name in ("add", "demote", "move", "promote", "remove")},
+    "raft|import": "Its argument has a binary format; tests/etcd/import_test.py sends it.",
     "raft|takeover": MEMBERSHIP,
     "raft|transfer": MEMBERSHIP,
 }

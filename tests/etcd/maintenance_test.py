@@ -139,11 +139,20 @@ class NewHistory(MaintenanceCase):
         self.assertEqual(state_of(self.connect(joined)), state_of(self.etcd))
         self.cluster.wait_equal()
 
-    def test_a_database_without_writes_stays_at_its_first_revision(self):
-        self.node.kill()
-        report = self.kvorum("force-new-cluster", "--data-dir", self.data, "--yes")
-        self.assertNotIn("etcd", report)
-        self.assertEqual(self.connect(self.node.start()).revision(), 1)
+    def test_a_backup_without_etcd_keys_does_not_take_the_revision_back(self):
+        self.node.call("RAFT", "BACKUP", "empty")
+        _, old = self.write_some()
+        self.assertNotIn("etcd", self.restore(self.node.folder / "data-backups/empty"))
+        self.etcd = self.connect(self.node.start())
+        new = self.etcd.revision()
+        self.assertGreater(new, old)
+        with self.etcd.watch() as stream:
+            stream.create(b"edited", start_revision=old + 1)
+            self.assertTrue(stream.receive().created)
+            self.assertEqual(stream.receive().compact_revision, new)
+        self.etcd.put(b"edited")
+        self.etcd.compact(self.etcd.put(b"edited").header.revision, physical=True)
+        self.assertEqual(state_of(self.etcd), {b"edited": (b"", new + 1, new + 2, 2, 0)})
 
     def test_a_replica_takes_over(self):
         replica = self.cluster.join(site="west", replica=True)
@@ -279,6 +288,8 @@ class Salvage(MaintenanceCase):
         subprocess.run(["sh", "-c", script], env=environment, check=True, timeout=60)
         del saved[b"leased"]
         self.assertEqual(target.contents(), {key: each[0] for key, each in saved.items()})
+        self.assertIn("\nredis-cli raft import jump\n", MANUAL.read_text())
+        self.assertGreater(self.node.call("RAFT", "IMPORT", "JUMP"), expected["header"]["revision"])
 
     def test_writes_that_need_no_lost_row_are_repeated(self):
         self.fill()

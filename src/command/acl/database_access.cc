@@ -9,7 +9,8 @@ namespace kvorum::command::acl {
 namespace {
 
 bool reaches_all_databases(const CommandSpec& spec) {
-  constexpr std::string_view kNames[] = {"flushall", "sync", "raft|backup", "raft|archive"};
+  constexpr std::string_view kNames[] = {"flushall", "sync", "raft|backup", "raft|archive",
+                                         "raft|import"};
   // etcd's keys are in a database that no rule can name.
   return std::ranges::find(kNames, spec.name) != std::end(kNames) || has_flag(spec, kFlagEtcd);
 }

@@ -51,6 +51,9 @@ std::optional<Denial> check_keys(const Patterns& allowed, const CommandSpec& spe
     const std::optional<std::string> key = mvcc::denied_key(allowed, spec, args[1]);
     return key ? std::optional(Denial{Reason::kKey, *key}) : std::nullopt;
   }
+  if (spec.name == "raft|import" && !allowed.contain("*", kMayBoth)) {
+    return Denial{Reason::kKey, "*"};
+  }
   size_t position = 0;
   for (const auto& [key, flags] : flagged_keys_of(spec, args)) {
     if (!allowed.allow(key, access_in(flags)))

@@ -157,8 +157,9 @@ etcd::Checked<std::string> read_slice(Reader& reader, const etcd::SliceQuery& qu
 
 // A watch that began above the floor may go on below it, until the changes are really removed.
 etcd::Checked<std::string> read_changes(Reader& reader, const etcd::ChangesQuery& query) {
-  if (static_cast<int64_t>(query.from.revision) < reader.state().removable) {
-    return etcd::Changes{reader.revision(), reader.state().floor, query.from}.encode_front();
+  const State& state = reader.state();
+  if (static_cast<int64_t>(query.from.revision) < std::max(state.removable, state.imported + 1)) {
+    return etcd::Changes{reader.revision(), state.watch_floor(), query.from}.encode_front();
   }
   return ChangesRead(reader, query).run();
 }

@@ -42,9 +42,17 @@ bool reply_if_exhausted(Reader& reader, resp::ReplyWriter& reply) {
   return true;
 }
 
+// True if an import is unfinished, and the reply says so.
+bool reply_if_importing(const State& state, resp::ReplyWriter& reply) {
+  if (state.is_importing()) reply.error(etcd::error_reply(etcd::Fault::kImporting));
+  return state.is_importing();
+}
+
 template <class Database, class Request>
 void respond(Outcome (*handler)(Database&, const Request&, Responder&), Database& database,
              std::string_view argument, resp::ReplyWriter& reply) {
+  constexpr bool kConcernsMembers = std::is_same_v<Request, etcd::Announcement>;
+  if (!kConcernsMembers && reply_if_importing(database.state(), reply)) return;
   const etcd::Checked<Request> request = decode_argument<Request>(argument);
   if (!request) return reply.error(etcd::error_reply(request.error()));
   const bool is_wanted = reply.buffer_bytes_max() > 0;
@@ -77,6 +85,7 @@ void write_call(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
 template <class Query, etcd::Checked<std::string> (*handler)(Reader&, const Query&)>
 void read_query(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   Reader reader(keys);
+  if (reply_if_importing(reader.state(), reply)) return;
   reader.limit_rows(kNoLimit);
   const etcd::Checked<std::string> result = decode_argument<Query>(args[1]).and_then(
       [&reader](const Query& query) { return handler(reader, query); });
@@ -86,14 +95,16 @@ void read_query(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
 
 etcd::Summary summary_of(const State& state) {
   return {.revision = state.revision,
-          .floor = state.floor,
+          .floor = state.watch_floor(),
           .removed_to = static_cast<int64_t>(state.removed_to.revision) - 1,
           .bytes = state.bytes,
           .keys = state.keys};
 }
 
 void read_summary(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
-  etcd::Summary summary = summary_of(State::read(keys.view()));
+  const State state = State::read(keys.view());
+  if (reply_if_importing(state, reply)) return;
+  etcd::Summary summary = summary_of(state);
   const std::optional<uint64_t> age_ms = parse_number<uint64_t>(args[1]);
   const int64_t aged = age_ms ? revision_at(keys, keys.now() - std::min(keys.now(), *age_ms)) : 0;
   summary.aged = aged > std::max<int64_t>(summary.floor, 1) ? aged : 0;
@@ -102,7 +113,8 @@ void read_summary(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
 
 // The check of permissions has done the work.
 void read_for_watch(Keyspace& keys, Args, resp::ReplyWriter& reply) {
-  reply.bulk(summary_of(State::read(keys.view())).encode());
+  const State state = State::read(keys.view());
+  if (!reply_if_importing(state, reply)) reply.bulk(summary_of(state).encode());
 }
 
 void read_census(Keyspace& keys, Args, resp::ReplyWriter& reply) {

@@ -134,6 +134,7 @@ void read_view(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   const ViewCommand* command = find_view_command(call[0]);
   if (command == nullptr || call.size() < command->arguments_min) return reply.error(kNotInView);
   Reader reader(keys);
+  if (reader.state().is_importing()) return reply.error("ERR an import of etcd is unfinished");
   reader.limit_rows(kNoLimit);
   command->run(reader, call, reply);
   if (reader.is_exhausted()) reply.leave_out();

@@ -1,11 +1,10 @@
 #include "node/recovery/new_cluster.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "base/clock.h"
 #include "node/folder/stored_state.h"
-#include "state/collection/due_work.h"
+#include "state/mvcc/compaction.h"
 #include "state/mvcc/rows.h"
 #include "storage/store/store_folder.h"
 
@@ -38,21 +37,6 @@ Result<command::mvcc::State> stored_etcd_state(const storage::StoreOptions& opti
   return state;
 }
 
-// Jumps ahead, and compacts there. Some clients keep only 14 digits of a revision, so this clock
-// counts tenths of milliseconds. A revision ahead of the clock could be used again by a later
-// restore of an older backup, so the fixed jump is only for one that is ahead already.
-command::mvcc::State after_etcd_jump(command::mvcc::State state, UnixMillis now) {
-  constexpr int64_t kJump = 1'000'000'000;
-  constexpr int64_t kRevisionsPerMs = 10;
-  constexpr UnixMillis kPlausibleTimeMax = storage::kFirstRevisionMax / 1000;
-  const int64_t by_clock =
-      now <= kPlausibleTimeMax ? static_cast<int64_t>(now) * kRevisionsPerMs : 0;
-  state.revision = by_clock > state.revision ? by_clock : state.revision + kJump;
-  state.floor = state.revision;
-  state.allow_removal(state.revision);
-  return state;
-}
-
 }  // namespace
 
 Status check_new_history(const storage::AppliedState& state, RevisionsUsed used) {
@@ -67,25 +51,26 @@ Result<std::string> begin_cluster(DataFolder& folder, const Config& config,
   const auto start = storage::choose_history_start(state, now, used);
   if (!start) return tl::unexpected(start.error());
   const storage::StoreOptions options = store_options(folder, config);
-  const Result<command::mvcc::State> old_etcd = stored_etcd_state(options);
-  if (!old_etcd) return tl::unexpected(old_etcd.error());
-  const command::mvcc::State new_etcd = after_etcd_jump(*old_etcd, now);
+  Result<command::mvcc::State> etcd = stored_etcd_state(options);
+  if (!etcd) return tl::unexpected(etcd.error());
+  // Even without keys, and below the feature level: the old cluster may have gone on to have both.
+  etcd->jump(now);
   const std::string state_row = command::mvcc::row_of(command::mvcc::kState);
-  const std::string encoded = new_etcd.encode();
-  const std::string removal_row = command::due_row(command::kAnyTime, command::DueWork::kCompact);
-  std::vector<storage::ElementRow> rows;
-  if (old_etcd->revision > 1) rows = {{state_row, encoded}, {removal_row, ""}};
+  const std::string encoded = etcd->encode();
+  const std::string removal_row = command::mvcc::removal_row();
+  std::vector<storage::ElementRow> rows{{state_row, encoded}};
+  if (etcd->has_changes()) rows.push_back({removal_row, ""});
   const auto begun = storage::begin_new_history(options, configuration, *start, rows);
   if (!begun) return tl::unexpected(begun.error());
   folder.adopt_level(configuration.level);  // the caller saves the identity last
   if (Status s = begin_log(folder, config, begun->applied); !s) return tl::unexpected(s.error());
   const std::string of_etcd = fmt::format(
       "The {} etcd keys continue after etcd revision {}. Earlier revisions are compacted.\n",
-      new_etcd.keys, new_etcd.revision);
+      etcd->keys, etcd->revision);
   return fmt::format(
       "Event ids and fencing tokens continue after revision {}.\n"
       "Watches that go on from an id of the old cluster are told that its history is gone.\n{}",
-      start->revision, rows.empty() ? "" : of_etcd);
+      start->revision, etcd->has_changes() ? of_etcd : "");
 }
 
 }  // namespace kvorum::server

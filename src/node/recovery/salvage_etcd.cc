@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "command/etcd/import_command.h"
 #include "etcd/commands.h"
 #include "state/collection/due_work.h"
 #include "state/mvcc/reader.h"
@@ -74,6 +75,8 @@ void EtcdLosses::leave_out(std::string_view command, std::string_view argument) 
     if (removal) outdated.emplace(removal->range.key, removal->range.end);
   } else if (command == etcd::kTxn) {
     if (const auto txn = etcd::decode<etcd::TxnRequest>(argument)) outdate_keys_of(*txn, *this);
+  } else if (command == mvcc::kImportCommand) {
+    outdate_all();
   }
 }
 
@@ -92,7 +95,7 @@ bool lacks_etcd_rows(storage::View& view) {
     ++whole;
     return !lacks_value;
   });
-  return lacks_value || whole != reader.state().keys;
+  return !reader.state().is_clearing() && (lacks_value || whole != reader.state().keys);
 }
 
 void guard_etcd_rows(storage::DamagedStore& store, std::span<const storage::KeyRange> holes) {
@@ -133,7 +136,7 @@ EtcdGaps save_etcd_keys(const storage::DamagedStore& store, const EtcdLosses& lo
   std::vector<storage::KeyRange> holes = holes_in_table(store, mvcc::kKeys);
   LastChanges rebuilt = last_changes_in(reader, holes);
   if (!holes_in_table(store, mvcc::kChanges).empty()) gaps.unnamed = std::move(holes);
-  if (losses.omits_rows) gaps.unnamed.assign(1, {});
+  if (losses.omits_rows || reader.state().is_importing()) gaps.unnamed.assign(1, {});
 
   bool goes_on = true;
   const auto pass_on = [&](std::string_view key, const mvcc::Record& record, bool is_doubtful) {

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/parse_number.h"
+#include "command/etcd/import_command.h"
 #include "command/executable.h"
 #include "command/executor.h"
 #include "command/parse.h"
@@ -44,7 +45,8 @@ struct LoggedItem {
 
   // The etcd port sends no transactions of Redis.
   bool is_etcd() const {
-    return calls.size() == 1 && command::has_flag(*calls[0].spec, command::kFlagEtcd);
+    return calls.size() == 1 && (command::has_flag(*calls[0].spec, command::kFlagEtcd) ||
+                                 calls[0].is_any_of({command::mvcc::kImportCommand}));
   }
   // It changes neither keys nor leases, and no other write depends on it.
   bool is_announcement() const { return is_etcd() && calls[0].is_any_of({etcd::kAnnounce}); }

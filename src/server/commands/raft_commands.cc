@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "command/etcd/import_command.h"
 #include "command/parse.h"
 #include "net/connection.h"
 #include "raft/configuration.h"
@@ -314,6 +315,9 @@ constexpr std::string_view kRaftHelp[] = {
     "ARCHIVE FORGET <name>",
     "    Stop keeping the log for a retired archive, and drop its metric. The other forms",
     "    of ARCHIVE serve 'kvorum backup --archive'.",
+    "IMPORT ABANDON | JUMP",
+    "    For etcd's API. ABANDON discards an unfinished import. JUMP raises the revision above",
+    "    any that clients have seen, so they list their keys again. STEP serves 'kvorum import'.",
     "HELP",
     "    Print this help.",
 };
@@ -362,6 +366,7 @@ constexpr CommandSpec kRaftRows[] = {
                   .needs(command::Needs::kAllWrites, &kArchiveWaiver),
               "raft|archive", -4, "7.0.0", "O(N) where N is the size of the reply",
               "Serve an archive of the log", "action argument [argument ...]", serve_archiver),
+    command::mvcc::kImportRow,
     help_row(kServerAdmin, "raft|help", "7.0.0", show_help<kRaftHelp>),
 };
 

@@ -4,6 +4,8 @@
 #include <string>
 
 #include "state/collection/due_work.h"
+#include "state/mvcc/import.h"
+#include "state/mvcc/writer.h"
 
 namespace kvorum::command::mvcc {
 
@@ -11,12 +13,6 @@ namespace {
 
 // A step may have to read so much from the disk, while all writes wait.
 constexpr size_t kRemovalStepBytesMax = 2 << 20;
-
-void erase_change(Body& body, State& state, EventId id, size_t key_bytes, uint64_t value_bytes) {
-  body.erase(kChanges, id_key(id));
-  if (value_bytes > kInlineValueBytesMax) body.erase(kValues, id_key(id));
-  state.bytes -= counted_bytes(key_bytes, value_bytes);
-}
 
 // A put stays until the next change of its key is compacted. The changes at the floor itself all
 // stay, for a watch that begins there, so the next compaction walks them again.
@@ -42,6 +38,10 @@ void remove_marks_below(Body& body, uint64_t revision) {
 }
 
 }  // namespace
+
+std::string removal_row() {
+  return due_row(kAnyTime, DueWork::kCompact);
+}
 
 void compact(Keyspace& keys, int64_t revision, UnixMillis delay_ms) {
   State state = State::read(keys.view());
@@ -70,11 +70,17 @@ uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_v
                              uint64_t rows_max) {
   Body body(keys, kBody);
   State state = State::read(keys.view());
+  if (name.empty() && state.is_clearing()) {
+    Importer importer(keys);
+    importer.continue_clearing(rows_max * keys.size_limits().removal_speedup);
+    if (!importer.state().is_clearing()) keys.erase_element(row);
+    return rows_max;
+  }
   if (name.empty()) {
     remove_replaced(body, state, rows_max);
   } else {
     state.allow_removal(static_cast<int64_t>(get_u64_be(name.data())));
-    keys.put_element(due_row(kAnyTime, DueWork::kCompact), {});
+    keys.put_element(removal_row(), {});
   }
   if (!name.empty() || !state.has_rows_to_remove()) keys.erase_element(row);
   body.put(kState, {}, state.encode());

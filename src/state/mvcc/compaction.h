@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "state/collection/body.h"
@@ -16,6 +17,9 @@ void compact(Keyspace& keys, int64_t revision, UnixMillis delay_ms);
 
 // The revision that was current at `time`, or an earlier one. 0 if that is not known any more.
 int64_t revision_at(Keyspace& keys, UnixMillis time);
+
+// The row of due work that makes the removal go on. It also clears the database for an import.
+std::string removal_row();
 
 // Does a piece of DueWork::kCompact, whose row and name are given. Returns how much of
 // `rows_max` it has used.

@@ -22,10 +22,6 @@ Joined expiry_row(const Lease& lease) {
   return Joined(due_row(lease.deadline, DueWork::kExpireLease), lease_key(lease.id).view());
 }
 
-int64_t lease_in(std::string_view name) {
-  return static_cast<int64_t>(get_u64_be(name.data()));
-}
-
 void store_lease(Keyspace& keys, const Lease& lease) {
   std::string row;
   ByteWriter writer(row);
@@ -35,6 +31,11 @@ void store_lease(Keyspace& keys, const Lease& lease) {
   writer.u8(lease.graced_terms);
   Body(keys, kBody).put(kLeases, lease_key(lease.id), row);
   keys.put_element(expiry_row(lease), {});
+}
+
+void erase_rows_of(Keyspace& keys, const Lease& lease) {
+  Body(keys, kBody).erase(kLeases, lease_key(lease.id));
+  keys.erase_element(expiry_row(lease));
 }
 
 Lease fresh_lease(const Keyspace& keys, int64_t id, int64_t ttl_s) {
@@ -78,17 +79,32 @@ void renew_lease(Keyspace& keys, const Lease& lease) {
 
 void revoke_lease(Writer& writer, const Lease& lease) {
   writer.remove_leased_keys(lease.id);
-  writer.body().erase(kLeases, lease_key(lease.id));
-  writer.body().keys().erase_element(expiry_row(lease));
+  erase_rows_of(writer.body().keys(), lease);
+}
+
+void erase_lease(Keyspace& keys, int64_t id) {
+  if (const std::optional<Lease> lease = find_lease(keys, id)) erase_rows_of(keys, *lease);
+}
+
+void import_lease(Keyspace& keys, const etcd::ImportedLease& lease) {
+  erase_lease(keys, lease.id);
+  store_lease(keys, {lease.id, std::max(lease.ttl_s, kLeaseTtlMinSeconds),
+                     keys.now() + static_cast<uint64_t>(lease.left_s) * kMillisPerSecond});
 }
 
 uint64_t expire_lease(Keyspace& keys, std::string_view row, std::string_view name) {
-  const std::optional<Lease> lease = find_lease(keys, lease_in(name));
+  std::optional<Lease> lease = find_lease(keys, lease_in(name));
   if (!lease) {  // a damaged store has lost it
     keys.erase_element(row);
     return 1;
   }
   Writer writer(keys, Writer::Cause::kExpiry);
+  if (writer.state().is_importing()) {  // nobody can renew it, and there must be no revision
+    keys.erase_element(row);
+    lease->deadline = keys.now() + kLeaseGraceMinMs;
+    store_lease(keys, *lease);
+    return 1;
+  }
   const uint64_t keys_before = writer.state().keys;
   revoke_lease(writer, *lease);
   writer.finish();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "etcd/import_steps.h"
 #include "state/mvcc/writer.h"
 
 namespace kvorum::command::mvcc {
@@ -29,6 +30,9 @@ Lease grant_lease(Keyspace& keys, int64_t id, int64_t ttl_s);
 void renew_lease(Keyspace& keys, const Lease& lease);
 // Also removes its keys.
 void revoke_lease(Writer& writer, const Lease& lease);
+// For an import. These leave the keys alone, and the lease need not exist.
+void erase_lease(Keyspace& keys, int64_t id);
+void import_lease(Keyspace& keys, const etcd::ImportedLease& lease);
 
 // Does a piece of DueWork::kExpireLease, whose row and name are given. Returns about how many rows
 // it has changed.

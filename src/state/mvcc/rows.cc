@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "state/collection/stored.h"
+#include "storage/store/new_history.h"
 
 namespace kvorum::command::mvcc {
 
@@ -25,6 +26,9 @@ State State::read(storage::View& view) {
   state.bytes = reader.varint();
   state.marked_at = reader.varint();
   state.grants = reader.varint();
+  state.import = static_cast<ImportPhase>(reader.varint());
+  state.imported = static_cast<int64_t>(reader.varint());
+  state.imported_changes = reader.varint();
   return state;
 }
 
@@ -33,7 +37,8 @@ std::string State::encode() const {
   for (const uint64_t number :
        {static_cast<uint64_t>(revision), static_cast<uint64_t>(floor + 1),
         static_cast<uint64_t>(removable), walked_to.revision, uint64_t{walked_to.change},
-        removed_to.revision, uint64_t{removed_to.change}, keys, bytes, marked_at, grants}) {
+        removed_to.revision, uint64_t{removed_to.change}, keys, bytes, marked_at, grants,
+        static_cast<uint64_t>(import), static_cast<uint64_t>(imported), imported_changes}) {
     ByteWriter(out).varint(number);
   }
   return out;
@@ -43,6 +48,26 @@ void State::allow_removal(int64_t up_to) {
   if (up_to <= removable) return;
   walked_to = std::min(walked_to, {static_cast<uint64_t>(removable), 0});
   removable = up_to;
+}
+
+void State::drop_history() {
+  floor = removable = revision;
+  walked_to = removed_to = {static_cast<uint64_t>(revision) + 1, 0};
+}
+
+// Some clients keep only 14 digits of a revision, so this clock counts tenths of milliseconds. A
+// revision ahead of the clock could be used again by a later restore of an older backup, so the
+// fixed jump is only for one that is ahead already.
+void State::jump(UnixMillis now) {
+  constexpr int64_t kJump = 1'000'000'000;
+  constexpr int64_t kRevisionsPerMs = 10;
+  constexpr UnixMillis kPlausibleTimeMax = storage::kFirstRevisionMax / 1000;
+  const int64_t by_clock =
+      now <= kPlausibleTimeMax ? static_cast<int64_t>(now) * kRevisionsPerMs : 0;
+  revision = by_clock > revision ? by_clock : revision + kJump;
+  if (is_importing()) return drop_history();
+  floor = revision;
+  allow_removal(revision);
 }
 
 // The first change of a list is only reached step by step, so that short lists have one level.

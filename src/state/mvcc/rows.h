@@ -31,6 +31,7 @@ inline constexpr EventId kBody{1, UINT32_MAX};
 //   kLeasedKeys   lease:u64be key     -> (nothing)
 //   kMarks        time:u64be          -> revision:varint   that was current until then
 //   kAnnounced    node:u64be          -> announcement
+//   kImport       (nothing)           -> see command/etcd/import_command.cc
 enum Table : char {
   kState = 's',
   kKeys = 'k',
@@ -43,6 +44,7 @@ enum Table : char {
   kLeasedKeys = 'a',
   kMarks = 't',
   kAnnounced = 'n',
+  kImport = 'i',
 };
 
 // A longer value has a row of its own, so that walks through the changes need not read it.
@@ -58,8 +60,11 @@ inline Joined id_key(EventId id) {
   return Joined(NumberBytes::u64_be(id.revision), NumberBytes::u32_be(id.change));
 }
 
+// See import.h.
+enum class ImportPhase : uint8_t { kNone, kClearing, kFilling, kAbandoning };
+
 //   state = revision floor+1 removable walked_to removed_to keys bytes marked_at grants
-//           all varints, two for an id
+//           import imported imported_changes            all varints, two for an id
 struct State {
   int64_t revision = 1;
   int64_t floor = -1;  // the revision of the last compaction
@@ -71,11 +76,24 @@ struct State {
   uint64_t bytes = 0;        // about what the changes take
   UnixMillis marked_at = 0;  // the time of the newest mark
   uint64_t grants = 0;
+  ImportPhase import = ImportPhase::kNone;
+  int64_t imported = 0;  // where the last import ended; the events up to there are unknown
+  uint64_t imported_changes = 0;
 
   static State read(storage::View& view);
   std::string encode() const;
   void allow_removal(int64_t up_to);
   bool has_rows_to_remove() const { return static_cast<int64_t>(walked_to.revision) <= removable; }
+  // The oldest revision at which a watch may begin.
+  int64_t watch_floor() const { return imported > 0 && imported >= floor ? imported + 1 : floor; }
+  bool has_changes() const { return bytes > 0; }
+  bool is_importing() const { return import != ImportPhase::kNone; }
+  bool is_clearing() const { return is_importing() && import != ImportPhase::kFilling; }
+  // Compacts at the current revision, and leaves nothing to remove.
+  void drop_history();
+  // Goes beyond any revision that a client can have seen, in any cluster, and compacts there. The
+  // caller adds the removal_row() of compaction.h.
+  void jump(UnixMillis now);
 };
 
 // A change of a key. The changes of a key form a skip list, so that a read at an old revision takes

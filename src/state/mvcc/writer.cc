@@ -15,6 +15,27 @@ constexpr size_t kRemovedTogetherMax = 1024;
 
 }  // namespace
 
+void store_change(Body& body, State& state, std::string& buffer, Table table, std::string_view key,
+                  const Record& record, std::string_view value) {
+  buffer.clear();
+  record.append_to(buffer);
+  body.put(table, key, buffer);
+  ByteWriter(buffer).string(key);
+  if (value.size() > kInlineValueBytesMax) {
+    body.put(kValues, id_key(record.id), value);
+  } else {
+    buffer.append(value);
+  }
+  body.put(kChanges, id_key(record.id), buffer);
+  state.bytes += counted_bytes(key.size(), value.size());
+}
+
+void erase_change(Body& body, State& state, EventId id, size_t key_bytes, uint64_t value_bytes) {
+  body.erase(kChanges, id_key(id));
+  if (value_bytes > kInlineValueBytesMax) body.erase(kValues, id_key(id));
+  state.bytes -= counted_bytes(key_bytes, value_bytes);
+}
+
 EventId Writer::next_id() {
   if (changes_ == 0) {
     const UnixMillis now = body_.keys().now();
@@ -30,17 +51,7 @@ EventId Writer::next_id() {
 
 void Writer::append(Table table, std::string_view key, const Record& record,
                     std::string_view value) {
-  row_.clear();
-  record.append_to(row_);
-  body_.put(table, key, row_);
-  ByteWriter(row_).string(key);
-  if (value.size() > kInlineValueBytesMax) {
-    body_.put(kValues, id_key(record.id), value);
-  } else {
-    row_.append(value);
-  }
-  body_.put(kChanges, id_key(record.id), row_);
-  state_.bytes += counted_bytes(key.size(), value.size());
+  store_change(body_, state_, row_, table, key, record, value);
   if (AuditRecorder* audit = body_.keys().audit()) {
     const EventKind& removal = cause_ == Cause::kExpiry ? events::kExpired : events::kDel;
     audit->etcd_key_changed(record.id, record.is_deletion() ? removal : events::kSet, key);

@@ -29,7 +29,6 @@ class Writer : public Reader {
 
  private:
   EventId next_id();
-  // Stores the change, and makes it the last one of its key in `table`.
   void append(Table table, std::string_view key, const Record& record, std::string_view value);
   uint64_t remove_each(FunctionRef<void(FunctionRef<bool(std::string_view key)> add)> walk);
 
@@ -39,9 +38,17 @@ class Writer : public Reader {
   std::string row_;
 };
 
+// Stores the change, and makes it the last one of its key in `table`.
+void store_change(Body& body, State& state, std::string& buffer, Table table, std::string_view key,
+                  const Record& record, std::string_view value);
+void erase_change(Body& body, State& state, EventId id, size_t key_bytes, uint64_t value_bytes);
+
 // The key of a row of kLeases, or of kLeasedKeys.
 inline Joined lease_key(int64_t lease, std::string_view key = {}) {
   return Joined(NumberBytes::u64_be(static_cast<uint64_t>(lease)), key);
+}
+inline int64_t lease_in(std::string_view key) {
+  return static_cast<int64_t>(get_u64_be(key.data()));
 }
 
 }  // namespace kvorum::command::mvcc

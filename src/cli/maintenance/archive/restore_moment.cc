@@ -55,7 +55,7 @@ Result<std::string> roll_forward(const Strand& strand, const Base& base, const M
   const std::chrono::duration<double> elapsed = cli::now() - began;
   const storage::AppliedState state = store.applied_state();
   const std::unique_ptr<storage::Reader> reader = store.new_reader();
-  const int64_t etcd_revision = command::mvcc::State::read(reader->begin()).revision;
+  const command::mvcc::State etcd = command::mvcc::State::read(reader->begin());
   reader->end();
   const bool names_end = moment.kind == Moment::Kind::kEnd && strand.head;
   return fmt::format(
@@ -63,7 +63,7 @@ Result<std::string> roll_forward(const Strand& strand, const Base& base, const M
       state.revision - base.backup.revision, strand.cluster, elapsed.count(), moment.text(),
       names_end ? " at " + time_text(std::max(strand.head->time, state.stamp)) : "",
       state.history.last,
-      etcd_revision > 1 ? fmt::format(", and the last etcd revision is {}", etcd_revision) : "");
+      etcd.has_changes() ? fmt::format(", and the last etcd revision is {}", etcd.revision) : "");
 }
 
 }  // namespace
