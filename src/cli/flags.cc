@@ -69,6 +69,8 @@ Flags::Flags(std::string subcommand, std::string description)
     : subcommand_(std::move(subcommand)), description_(std::move(description)) {}
 
 void Flags::add(std::string name, Target target, std::string help) {
+  // A subcommand may redefine one of the flags that all clients have.
+  std::erase_if(rows_, [&name](const Row& row) { return row.name == name; });
   rows_.push_back({std::move(name), target, std::move(help), false});
 }
 

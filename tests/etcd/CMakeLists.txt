@@ -14,6 +14,8 @@ kvorum_process_test(etcd.more_faults SCRIPT faults_test.py
 kvorum_process_test(etcd.port SCRIPT port_test.py SECONDS 12 LABELS etcd IN_CI_WITH address thread)
 kvorum_process_test(etcd.logins SCRIPT logins_test.py SECONDS 8 LABELS etcd IN_CI_WITH address)
 kvorum_process_test(etcd.maintenance SCRIPT maintenance_test.py SECONDS 20 LABELS etcd long)
+kvorum_process_test(etcd.import SCRIPT import_test.py ARGUMENTS OneNode Restored Command
+  SECONDS 8 LABELS etcd import IN_CI_WITH address)
 if(KVORUM_SANITIZE)
   return()
 endif()
@@ -33,4 +35,8 @@ kvorum_process_test(etcd.kubernetes SCRIPT kubernetes_test.py SECONDS 100 LOAD 2
   LABELS etcd release)
 kvorum_process_test(etcd.kubernetes_control SCRIPT kubernetes_test.py ARGUMENTS --server etcd
   SECONDS 100 LOAD 2 LABELS etcd release)
+kvorum_process_test(etcd.import_faults SCRIPT import_test.py ARGUMENTS Faults SECONDS 15 LOAD 2
+  LABELS etcd import release)
+kvorum_process_test(etcd.kubernetes_move SCRIPT kubernetes_move_test.py SECONDS 60 LOAD 2
+  LABELS etcd import release)
 kvorum_process_test(etcd.sizes SCRIPT sizes_test.py SECONDS 15 LABELS etcd long)

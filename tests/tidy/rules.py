@@ -73,7 +73,7 @@ MODULES = {
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
         *["src/frontend/dns/zone_file.h", "src/frontend/dns/zone_review.h", "config/config.h"],
-        *["config/redis_persistence.h", "src/grpc"],
+        *["config/redis_persistence.h", "src/grpc", "src/etcd/import_steps.h"],
     ],
     "src/cli/agent": [
         *[*CLIENT, "config/config.h", "src/checks", "src/cli", "src/frontend/consul"],

@@ -4,8 +4,10 @@
 
 #include <charconv>
 
+#include "base/parse_number.h"
 #include "base/percent_escapes.h"
 #include "cli/import/etcd/source.h"
+#include "cli/import/etcd/versioned_target.h"
 #include "cli/import/file/loader.h"
 #include "cli/import/file/source.h"
 #include "cli/import/memory.h"
@@ -14,8 +16,11 @@
 namespace kvorum::import {
 namespace {
 
+constexpr std::string_view kVersionedDatabase = "etcd";
+
 struct ImportOptions {
   cli::ClientOptions target;
+  std::string db = "0";
   SourceOptions source;
   RedisOptions redis;
   FileOptions file;
@@ -62,6 +67,15 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   flags.add("--source-cert", &options.tls.cert_file, "Client certificate for the source (PEM)");
   flags.add("--source-key", &options.tls.key_file, "Private key of --source-cert (PEM)");
   options.target.add_to(flags);
+  flags.add("--db", &options.db, "Database number, or etcd for the database of etcd's API");
+}
+
+Status choose_database(ImportOptions& options) {
+  if (options.db == kVersionedDatabase) return ok();
+  const std::optional<uint64_t> number = parse_number<uint64_t>(options.db);
+  if (!number) return fail("--db takes a number, or etcd");
+  options.target.db = *number;
+  return ok();
 }
 
 // Removes them from the URL, which is printed and stored. A password may contain @, /, ? and #
@@ -119,7 +133,8 @@ Status check_combination(const ImportOptions& options) {
     if (!redis.scan && !redis.source_lost) return ok();
     return fail("--source-detached, --scan, --repair and --source-lost need a Redis URL");
   }
-  if (options.target.db != 0) return fail("all databases of Redis are copied; omit --db");
+  if (options.target.db != 0 || options.db == kVersionedDatabase)
+    return fail("all databases of Redis are copied; omit --db");
   if (redis.source_lost && redis.source_detached) {
     return fail("choose either --source-lost or --source-detached");
   }
@@ -151,6 +166,23 @@ Status copy_and_verify(Source& source, Target& target, const ImportOptions& opti
   return status;
 }
 
+Status import_versioned(Source& source, Target& target, const ImportOptions& options,
+                        Report& report) {
+  etcd::VersionedTarget& versioned = *options.source.versioned;
+  Status status = run_step(options, [&] {
+    return versioned.claim(options.source.location, options.replace).and_then([&] {
+      return copy_and_verify(source, target, options, report);
+    });
+  });
+  if (!status && versioned.is_claimed()) {
+    cli::report(fmt::format(
+        "the import is unfinished, and the etcd port refuses its clients; the same command{} "
+        "resumes the import, and RAFT IMPORT ABANDON discards it",
+        options.replace ? " without --replace" : ""));
+  }
+  return status;
+}
+
 Status import_into(Target& target, const ImportOptions& options, Report& report) {
   const std::string& location = options.source.location;
   if (Status loaded = open_source_tls(options); !loaded) return loaded;
@@ -159,6 +191,7 @@ Status import_into(Target& target, const ImportOptions& options, Report& report)
                                                 : open_file_source(options.source, options.file);
   if (!opened) return tl::unexpected(opened.error());
   Source& source = **opened;
+  if (options.source.versioned != nullptr) return import_versioned(source, target, options, report);
   if (!source.fills_all_databases()) {
     if (Status checked = check_no_redis_import(target); !checked) return checked;
   }
@@ -195,11 +228,14 @@ int run_import(const cli::Arguments& arguments) {
   if (options.redis.source_lost) options.no_verify = true;
   options.file.spool_dir = options.redis.spool_dir;
   auto client = open_source_credentials(options)
+                    .and_then([&] { return choose_database(options); })
                     .and_then([&] { return check_combination(options); })
                     .and_then([&] { return options.target.make_client(); });
   if (!client) return flags.refuse(client.error().message);
 
   Target target(std::move(*client), options.target.db, options.source.timeout);
+  etcd::VersionedTarget versioned(target);
+  if (options.db == kVersionedDatabase) options.source.versioned = &versioned;
   Report report;
   const Status imported = run_step(options, [&] { return import_into(target, options, report); });
   cli::report(imported ? "finished: " + report.summary() : imported.error().message);

@@ -15,6 +15,7 @@ enum RangeTag : uint32_t { kRangeKey = 1, kRangeEnd, kRangeLimit, kRangeRevision
 enum RangeResponseTag : uint32_t { kRangeHeader = 1, kRangePairs, kRangeMore };
 enum LeaseTag : uint32_t { kLeaseId = 1 };
 enum LeaseResponseTag : uint32_t { kLeaseLeft = 3, kLeaseGranted };
+enum LeasesResponseTag : uint32_t { kListedLeases = 2 };
 enum WatchTag : uint32_t { kWatchCreate = 1 };
 enum WatchCreateTag : uint32_t { kWatchKey = 1, kWatchEnd, kWatchRevision };
 enum WatchResponseTag : uint32_t { kCanceled = 4, kCompactRevision, kCancelReason, kEvents = 11 };
@@ -100,22 +101,35 @@ Status Cluster::scan(const VisitPage& visit) {
   }
 }
 
-Result<std::vector<int64_t>> Cluster::seconds_left(std::span<const int64_t> leases) {
-  Client::Messages requests;
-  for (const int64_t lease : leases) {
-    grpc::MessageWriter(requests.emplace_back()).number(kLeaseId, lease);
+Result<std::vector<int64_t>> Cluster::lease_ids() {
+  const auto responses = client_.call("Lease/LeaseLeases", {std::string()});
+  if (!responses) return tl::unexpected(responses.error());
+  const auto response = grpc::MessageView::parse(responses->front());
+  if (!response) return tl::unexpected(response.error());
+  std::vector<int64_t> ids;
+  for (const std::string_view bytes : response->repeated(kListedLeases)) {
+    const auto lease = grpc::MessageView::parse(bytes);
+    if (!lease) return tl::unexpected(lease.error());
+    ids.push_back(lease->number(kLeaseId));
   }
+  return ids;
+}
+
+Result<std::vector<Lease>> Cluster::leases(std::span<const int64_t> ids) {
+  Client::Messages requests;
+  for (const int64_t id : ids) grpc::MessageWriter(requests.emplace_back()).number(kLeaseId, id);
   const auto responses = client_.call("Lease/LeaseTimeToLive", requests);
   if (!responses) return tl::unexpected(responses.error());
-  std::vector<int64_t> seconds;
-  for (const std::string& bytes : *responses) {
-    const auto lease = grpc::MessageView::parse(bytes);
+  std::vector<Lease> leases;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const auto lease = grpc::MessageView::parse((*responses)[i]);
     if (!lease) return tl::unexpected(lease.error());
     // etcd rounds down. It answers -1 for a lease that has ended, and centuries in an election.
     const int64_t left = std::clamp<int64_t>(lease->number(kLeaseLeft), -1, kLeaseSecondsMax) + 1;
-    seconds.push_back(std::min(left, lease->number(kLeaseGranted)));
+    const int64_t granted = lease->number(kLeaseGranted);
+    leases.push_back({ids[i], granted, std::min(left, granted)});
   }
-  return seconds;
+  return leases;
 }
 
 void Cluster::start_watch(int64_t first_revision) {

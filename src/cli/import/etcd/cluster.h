@@ -23,7 +23,9 @@ class Cluster final : public View {
   // Chooses the revision that scan() reads.
   View& at(int64_t revision);
   Status scan(const VisitPage& visit) override;
-  Result<std::vector<int64_t>> seconds_left(std::span<const int64_t> leases) override;
+  int64_t revision() const override { return revision_; }
+  Result<std::vector<int64_t>> lease_ids() override;
+  Result<std::vector<Lease>> leases(std::span<const int64_t> ids) override;
 
   // Only directly after a successful head(). Any later call may lose the watch.
   void start_watch(int64_t first_revision);

@@ -4,6 +4,8 @@
 #include <sstream>
 #include <thread>
 
+#include "cli/subcommands.h"
+
 namespace kvorum::import::etcd {
 
 namespace {
@@ -32,11 +34,11 @@ Status LiveSource::Position::check_precedes(const Head& head) const {
 }
 
 Status LiveSource::transfer(Target& target, Progress& progress, Report& report) {
-  position_ = Position::parse(target.position());
+  position_ = Position::parse(make_mirror(target, versioned_, progress, report)->position());
   while (true) {
-    Mirror mirror(target, progress, report);
-    Status status = position_ ? ok() : copy(mirror, target.position());
-    if (status) status = follow(mirror, progress);
+    const std::unique_ptr<Mirror> mirror = make_mirror(target, versioned_, progress, report);
+    Status status = position_ ? ok() : copy(*mirror);
+    if (status) status = follow(*mirror, progress);
     cluster_.end_watch();
     if (status || !is_compacted(status.error())) return status;
     progress.show("compacted", "etcd no longer has the revision that is needed; copying again");
@@ -49,15 +51,30 @@ Status LiveSource::verify(Target& target, Progress& progress, Report& report) {
 }
 
 Status LiveSource::finish(Target& target, Progress& progress, Report& report) {
-  return run_pass(&Mirror::start_ttls, target, progress, report);
+  if (versioned_ == nullptr) return run_pass(&Mirror::finish, target, progress, report);
+  // Clients take their revisions along, so even the expiry of a lease during the comparison counts.
+  const auto has_moved_on = [this] {
+    return cluster_.head().map([this](Head head) { return head.revision > position_->revision; });
+  };
+  const Status finished =
+      has_moved_on()
+          .and_then([&](bool moved) { return moved ? transfer(target, progress, report) : ok(); })
+          .and_then([&] { return run_pass(&Mirror::finish, target, progress, report); });
+  if (finished && has_moved_on().value_or(false)) {
+    cli::report(fmt::format(
+        "etcd has changed after revision {}, and kvorum lacks those changes; before clients that "
+        "have seen them connect, send RAFT IMPORT JUMP",
+        position_->revision));
+  }
+  return finished;
 }
 
 Status LiveSource::run_pass(Status (Mirror::*pass)(View&), Target& target, Progress& progress,
                             Report& report) {
   for (int attempt = 0; attempt < kPassAttemptsMax; ++attempt) {
-    Mirror mirror(target, progress, report);
-    mirror.set_origin(position_->text());
-    Status status = (mirror.*pass)(cluster_.at(position_->revision));
+    const std::unique_ptr<Mirror> mirror = make_mirror(target, versioned_, progress, report);
+    mirror->set_origin(position_->text());
+    Status status = (*mirror.*pass)(cluster_.at(position_->revision));
     if (status || !is_compacted(status.error())) return status;
     status = transfer(target, progress, report);
     if (!status) return status;
@@ -65,7 +82,8 @@ Status LiveSource::run_pass(Status (Mirror::*pass)(View&), Target& target, Progr
   return fail("etcd compacts faster than its keys can be read; make it keep more history");
 }
 
-Status LiveSource::copy(Mirror& mirror, std::string stored_position) {
+Status LiveSource::copy(Mirror& mirror) {
+  std::string stored_position = mirror.position();
   const auto head = cluster_.head();
   if (!head) return tl::unexpected(head.error());
   if (stored_position.starts_with(kNoRevision)) stored_position.erase(0, kNoRevision.size());
@@ -134,13 +152,9 @@ Status LiveSource::apply(Page changes, Mirror& mirror) {
     if (change.revision != position_->revision && mirror.full()) {
       if (Status status = mirror.commit(position_->text()); !status) return status;
     }
-    if (change.version == 0) {
-      mirror.add({"DEL", std::string(change.key)});
-      --position_->keys;
-    } else {
-      mirror.add({"SET", std::string(change.key), std::string(change.value)});
-      if (change.version == 1) ++position_->keys;
-    }
+    if (Status status = mirror.add(change); !status) return status;
+    if (change.version == 0) --position_->keys;
+    if (change.version == 1) ++position_->keys;
     position_->revision = change.revision;
     ++changes_;
   }

@@ -13,7 +13,10 @@ namespace kvorum::import::etcd {
 class LiveSource final : public Source {
  public:
   LiveSource(Cluster cluster, const SourceOptions& options)
-      : cluster_(std::move(cluster)), timeout_(options.timeout), once_(options.once) {}
+      : cluster_(std::move(cluster)),
+        versioned_(options.versioned),
+        timeout_(options.timeout),
+        once_(options.once) {}
 
   bool fills_all_databases() const override { return false; }
   Status transfer(Target& target, Progress& progress, Report& report) override;
@@ -36,7 +39,7 @@ class LiveSource final : public Source {
   // Runs `pass` at the target's revision. If that is compacted, catches up and tries again.
   Status run_pass(Status (Mirror::*pass)(View&), Target& target, Progress& progress,
                   Report& report);
-  Status copy(Mirror& mirror, std::string stored_position);
+  Status copy(Mirror& mirror);
   Status follow(Mirror& mirror, Progress& progress);
   Status catch_up(Mirror& mirror, Progress& progress);
   // Waits briefly for changes and commits them. True if the watch is connected and silent.
@@ -48,6 +51,7 @@ class LiveSource final : public Source {
   Status skip_if_unchanged(int64_t revision);
 
   Cluster cluster_;
+  VersionedTarget* versioned_;
   cli::Millis timeout_;
   bool once_;
   std::optional<Position> position_;  // includes the changes that the mirror has queued

@@ -1,12 +1,14 @@
 //   file           := bbolt sha256(bbolt)
 //   bucket "key"   := { revision:u64be "_" change:u64be ["t", for a deletion] -> KeyValue }
 //   bucket "lease" := { id:u64be -> Lease(1: id, 2: granted seconds, 3: seconds left) }
+//   bucket "meta" := { "scheduledCompactRev" | "finishedCompactRev" -> revision, as above; ... }
 #include "cli/import/etcd/snapshot.h"
 
 #include <openssl/sha.h>
 
 #include <algorithm>
 
+#include "base/bytes.h"
 #include "cli/import/etcd/bolt.h"
 #include "grpc/message_view.h"
 
@@ -42,7 +44,18 @@ Result<Snapshot> Snapshot::parse(std::string_view file, std::string_view prefix)
     return snapshot.add_change(revision, change, prefix);
   });
   if (!status) return tl::unexpected(status.error());
+  // A compaction may have removed the last change, if that was a deletion.
+  status = read_bucket(*database, "meta", [&](std::string_view name, std::string_view revision) {
+    return name.ends_with("CompactRev") ? snapshot.note_revision(revision) : ok();
+  });
+  if (!status) return tl::unexpected(status.error());
   return snapshot;
+}
+
+Status Snapshot::note_revision(std::string_view revision) {
+  if (revision.size() != kRevisionBytes) return fail("a revision is malformed");
+  revision_ = std::max(revision_, static_cast<int64_t>(get_u64_be(revision.data())));
+  return ok();
 }
 
 Status Snapshot::add_lease(std::string_view encoded) {
@@ -50,18 +63,21 @@ Status Snapshot::add_lease(std::string_view encoded) {
   if (!lease) return tl::unexpected(lease.error());
   // etcd stores the time that is left only if lease checkpoints are enabled.
   const int64_t seconds = lease->number(3) > 0 ? lease->number(3) : lease->number(2);
-  lease_seconds_[lease->number(1)] = std::clamp<int64_t>(seconds, 1, kLeaseSecondsMax);
+  const int64_t id = lease->number(1);
+  const int64_t granted = std::clamp<int64_t>(lease->number(2), 1, kLeaseSecondsMax);
+  leases_[id] = {id, granted, std::clamp<int64_t>(seconds, 1, granted)};
   return ok();
 }
 
 Status Snapshot::add_change(std::string_view revision, std::string_view encoded,
                             std::string_view prefix) {
   const bool deleted = revision.size() == kRevisionBytes + 1 && revision.back() == 't';
-  if (!deleted && revision.size() != kRevisionBytes) return fail("a revision is malformed");
+  if (deleted) revision.remove_suffix(1);
+  if (Status noted = note_revision(revision); !noted) return noted;
   auto pair = KeyValue::parse(encoded);
   if (!pair) return tl::unexpected(pair.error());
   // A restored etcd also keeps a key whose lease it does not know.
-  if (!lease_seconds_.contains(pair->lease)) pair->lease = 0;
+  if (!leases_.contains(pair->lease)) pair->lease = 0;
   if (deleted) {
     keys_.erase(pair->key);
   } else if (pair->key.starts_with(prefix)) {
@@ -84,10 +100,16 @@ Status Snapshot::scan(const VisitPage& visit) {
   return page.empty() ? ok() : visit(page);
 }
 
-Result<std::vector<int64_t>> Snapshot::seconds_left(std::span<const int64_t> leases) {
-  std::vector<int64_t> seconds;
-  for (const int64_t lease : leases) seconds.push_back(lease_seconds_.at(lease));
-  return seconds;
+Result<std::vector<int64_t>> Snapshot::lease_ids() {
+  std::vector<int64_t> ids;
+  for (const auto& [id, lease] : leases_) ids.push_back(id);
+  return ids;
+}
+
+Result<std::vector<Lease>> Snapshot::leases(std::span<const int64_t> ids) {
+  std::vector<Lease> leases;
+  for (const int64_t id : ids) leases.push_back(leases_.at(id));
+  return leases;
 }
 
 }  // namespace kvorum::import::etcd

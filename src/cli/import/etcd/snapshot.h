@@ -14,14 +14,18 @@ class Snapshot final : public View {
   static Result<Snapshot> parse(std::string_view file, std::string_view prefix);
 
   Status scan(const VisitPage& visit) override;
-  Result<std::vector<int64_t>> seconds_left(std::span<const int64_t> leases) override;
+  int64_t revision() const override { return revision_; }
+  Result<std::vector<int64_t>> lease_ids() override;
+  Result<std::vector<Lease>> leases(std::span<const int64_t> ids) override;
 
  private:
+  Status note_revision(std::string_view revision);
   Status add_lease(std::string_view encoded);
   Status add_change(std::string_view revision, std::string_view encoded, std::string_view prefix);
 
   std::map<std::string_view, KeyValue> keys_;
-  std::map<int64_t, int64_t> lease_seconds_;  // contains the leases of all keys
+  std::map<int64_t, Lease> leases_;  // contains the leases of all keys
+  int64_t revision_ = 1;
 };
 
 }  // namespace kvorum::import::etcd

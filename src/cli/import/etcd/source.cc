@@ -12,6 +12,7 @@
 #include "base/split.h"
 #include "cli/import/etcd/live_source.h"
 #include "cli/import/etcd/snapshot.h"
+#include "cli/import/etcd/versioned_target.h"
 #include "net/fd.h"
 
 namespace kvorum::import {
@@ -21,31 +22,32 @@ namespace {
 
 class SnapshotSource final : public Source {
  public:
-  SnapshotSource(std::shared_ptr<void> mapping, Snapshot snapshot)
-      : mapping_(std::move(mapping)), snapshot_(std::move(snapshot)) {}
+  SnapshotSource(std::shared_ptr<void> mapping, Snapshot snapshot, VersionedTarget* versioned)
+      : mapping_(std::move(mapping)), snapshot_(std::move(snapshot)), versioned_(versioned) {}
 
   bool fills_all_databases() const override { return false; }
   Status transfer(Target& target, Progress& progress, Report& report) override {
-    const auto keys = Mirror(target, progress, report).copy(snapshot_);
+    const auto keys = make_mirror(target, versioned_, progress, report)->copy(snapshot_);
     return keys ? ok() : tl::unexpected(keys.error());
   }
   Status verify(Target& target, Progress& progress, Report& report) override {
-    return Mirror(target, progress, report).verify(snapshot_);
+    return make_mirror(target, versioned_, progress, report)->verify(snapshot_);
   }
   Status finish(Target& target, Progress& progress, Report& report) override {
-    return Mirror(target, progress, report).start_ttls(snapshot_);
+    return make_mirror(target, versioned_, progress, report)->finish(snapshot_);
   }
 
  private:
   std::shared_ptr<void> mapping_;  // snapshot_ points into it
   Snapshot snapshot_;
+  VersionedTarget* versioned_;
 };
 
 }  // namespace
 }  // namespace etcd
 
 Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& fd, const std::string& path,
-                                                   const std::string& prefix) {
+                                                   const SourceOptions& options) {
   struct stat file {};
   if (::fstat(fd.get(), &file) != 0) {
     return fail("cannot open {}: {}", path, net::errno_text(errno));
@@ -59,9 +61,10 @@ Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& fd, const std:
   void* data = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, fd.get(), 0);
   if (data == MAP_FAILED) return fail("cannot read {}: {}", path, net::errno_text(errno));
   std::shared_ptr<void> mapping(data, [size](void* start) { ::munmap(start, size); });
-  auto snapshot = etcd::Snapshot::parse({static_cast<const char*>(data), size}, prefix);
+  auto snapshot = etcd::Snapshot::parse({static_cast<const char*>(data), size}, options.prefix());
   if (!snapshot) return invalid(snapshot.error().message);
-  return std::make_unique<etcd::SnapshotSource>(std::move(mapping), std::move(*snapshot));
+  return std::make_unique<etcd::SnapshotSource>(std::move(mapping), std::move(*snapshot),
+                                                options.versioned);
 }
 
 Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
@@ -83,7 +86,12 @@ Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options) {
     members.push_back(*member);
   }
   etcd::Cluster cluster(etcd::Client(std::move(members), options), options.prefix());
-  if (const auto head = cluster.head(); !head) return tl::unexpected(head.error());
+  const auto head = cluster.head();
+  if (!head) return tl::unexpected(head.error());
+  if (options.versioned != nullptr) {
+    const Status other = options.versioned->check_is_not(head->cluster_id);
+    if (!other) return tl::unexpected(other.error());
+  }
   return std::make_unique<etcd::LiveSource>(std::move(cluster), options);
 }
 

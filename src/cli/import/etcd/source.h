@@ -11,6 +11,6 @@ namespace kvorum::import {
 // is noticed before the target is changed.
 Result<std::unique_ptr<Source>> open_etcd_source(const SourceOptions& options);
 Result<std::unique_ptr<Source>> open_etcd_snapshot(const net::Fd& fd, const std::string& path,
-                                                   const std::string& prefix);
+                                                   const SourceOptions& options);
 
 }  // namespace kvorum::import

@@ -9,6 +9,7 @@ Result<KeyValue> KeyValue::parse(std::string_view bytes) {
   if (!message) return tl::unexpected(message.error());
   const KeyValue pair{.key = message->bytes(1),
                       .value = message->bytes(5),
+                      .create_revision = message->number(2),
                       .revision = message->number(3),
                       .version = message->number(4),
                       .lease = message->number(6)};

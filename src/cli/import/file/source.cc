@@ -259,8 +259,10 @@ Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
   }
   if (format == Format::kEtcd) {
     if (file_options.merge) return fail("an etcd snapshot needs an empty database; omit --merge");
-    return open_etcd_snapshot(files->parts.front().fd, path, prefix);
+    return open_etcd_snapshot(files->parts.front().fd, path, options);
   }
+  if (options.versioned != nullptr)
+    return fail("--db etcd is for etcd, and {} is no snapshot", path);
   Progress progress;
   return check_files(std::move(*files), file_options, prefix, progress);
 }
