@@ -51,7 +51,11 @@ bool for_each_packed(std::string_view bytes, FunctionRef<void(int64_t)> visit) {
 }
 
 MessageWriter& MessageWriter::number(uint32_t tag, int64_t value) {
-  if (value != 0) protozero::pbf_writer(out_).add_int64(tag, value);
+  return value == 0 ? *this : element(tag, value);
+}
+
+MessageWriter& MessageWriter::element(uint32_t tag, int64_t value) {
+  protozero::pbf_writer(out_).add_int64(tag, value);
   return *this;
 }
 

@@ -33,6 +33,8 @@ class MessageWriter {
   explicit MessageWriter(std::string& out) : out_(out) {}
 
   MessageWriter& number(uint32_t tag, int64_t value);
+  // An element of a repeated number, or a member of a oneof. It is written even if it is zero.
+  MessageWriter& element(uint32_t tag, int64_t value);
   MessageWriter& flag(uint32_t tag, bool value) { return number(tag, value ? 1 : 0); }
   MessageWriter& bytes(uint32_t tag, std::string_view value);
   // A nested message, or an element of a repeated string. It is written even if it is empty.

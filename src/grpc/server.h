@@ -1,7 +1,7 @@
-// Server: gRPC over HTTP/2, with or without TLS, on one loop. It limits the number of connections
-// and the size of requests, and slows down clients that send too much. What handlers write during a
-// turn is sent at its end; a borrower of the loop must not use calls. Create the server before the
-// loop runs, and destroy it after the loop's last run.
+// Server: gRPC over HTTP/2, and plain HTTP of either version, with or without TLS, on one loop. It
+// limits the number of connections and the size of requests, and slows down clients that send too
+// much. What handlers write during a turn is sent at its end; a borrower of the loop must not use
+// calls. Create the server before the loop runs, and destroy it after the loop's last run.
 #pragma once
 
 #include <cstddef>
@@ -17,6 +17,7 @@
 #include "base/function_ref.h"
 #include "base/result.h"
 #include "grpc/call.h"
+#include "grpc/exchange.h"
 #include "grpc/output_queue.h"
 #include "net/connection.h"
 #include "net/listener.h"
@@ -38,6 +39,9 @@ struct ServerOptions {
   std::function<std::shared_ptr<const net::TlsContext>()> tls = nullptr;
   // If set, it is called for each call. A text ends the call with Code::kPermissionDenied.
   std::function<std::string_view(const net::Connection&)> refusal = nullptr;
+  // Called when the headers of a request that is not gRPC are complete. It may end the exchange and
+  // return null. Without it, such a request gets status 415.
+  std::function<std::shared_ptr<ExchangeHandler>(Exchange&)> plain_http = nullptr;
   // If set, it is called for each connection after the handshake, for its Call::endpoints().
   std::function<std::vector<std::string>(const net::Connection&)> certified_users = nullptr;
 };

@@ -20,6 +20,10 @@ constexpr size_t kHeaderSizesBytes = 2 * sizeof(uint32_t);
 constexpr size_t kUsualHeadersBytes = 384;
 // The call itself, and nghttp2's state for its stream.
 constexpr size_t kCallOverheadBytes = 1024;
+// The size of a plain message is unknown, so a large one gets its window in such steps.
+constexpr size_t kPlainWindowBytes = size_t{256} << 10;
+// For the body of a plain request, unless its reply begins.
+constexpr std::chrono::seconds kPlainBodyTime{75};
 
 }  // namespace
 
@@ -30,6 +34,14 @@ ServerCall::ServerCall(Server& server, ServerConnection& connection)
 
 const net::Endpoints& ServerCall::endpoints() const {
   return connection_.endpoints();
+}
+
+std::string_view ServerCall::refusal() const {
+  return ended_ ? "the request has ended" : connection_.refusal();
+}
+
+void ServerCall::note_served() {
+  connection_.note_served();
 }
 
 // Headers
@@ -59,29 +71,39 @@ std::optional<Monotonic> ServerCall::incomplete_since() const {
 
 void ServerCall::on_headers_end() {
   has_headers_ = true;
-  if (!ended_ && accept_headers()) {
+  if (ended_) return;
+  is_plain_ = !connection_.is_http2() || !is_grpc_content_type(metadata("content-type"));
+  if (connection_.is_http2() && !metadata("connection").empty()) {  // HTTP/2 forbids it
+    abort(false);
+  } else if (is_plain_) {
+    begin_exchange();
+  } else if (accept_headers()) {
     handler_ = server_.make_handler_(*this);
-    CHECK(handler_ != nullptr || ended_, "a call without a handler must be finished");
-    tell_shutdown();
   }
+  CHECK(handler_ != nullptr || ended_, "a call without a handler must be finished");
+  tell_shutdown();
   count_buffers();
+}
+
+void ServerCall::begin_exchange() {
+  if (header_bytes_ > Session::kHeaderBytesMax) {
+    return reply({431},
+                 fmt::format("the headers are larger than {} bytes\n", Session::kHeaderBytesMax));
+  }
+  if (!server_.options_.plain_http) return reply({415}, "This port speaks only gRPC.\n");
+  deadline_ = server_.now() + kPlainBodyTime;
+  handler_ = server_.options_.plain_http(*this);
 }
 
 // The statuses are those of grpc-go.
 bool ServerCall::accept_headers() {
-  const std::string_view type = metadata("content-type");
   const std::string_view encoding = metadata("grpc-encoding");
   const std::string_view timeout = metadata("grpc-timeout");
   const auto time = parse_timeout(timeout);
   is_gzip_ = encoding == "gzip";
-  if (!metadata("connection").empty()) {  // HTTP/2 forbids it
-    abort(false);
-  } else if (header_bytes_ > Session::kHeaderBytesMax) {
+  if (header_bytes_ > Session::kHeaderBytesMax) {
     refuse({Code::kResourceExhausted,
             fmt::format("the headers are larger than {} bytes", Session::kHeaderBytesMax)});
-  } else if (!is_grpc_content_type(type)) {
-    refuse({Code::kInvalidArgument, fmt::format("invalid gRPC request content-type \"{}\"", type)},
-           "415");
   } else if (metadata(":method") != "POST") {
     refuse({Code::kInternal, "a gRPC request must have the method POST"}, "405");
   } else if (!time && !timeout.empty()) {
@@ -121,12 +143,26 @@ void ServerCall::deliver_held() {
 
 // Returns how much of `input` the handler has got.
 size_t ServerCall::deliver(std::string_view input) {
+  if (is_plain_) return deliver_plain(input);
   size_t used = 0;
   while (!ended_ && !paused_) {
     const std::optional<Prefix> prefix = read_prefix(input.substr(used));
     if (!prefix || !admit(*prefix) || input.size() - used < prefix->framed_bytes()) break;
     pass(*prefix, input.substr(used + Prefix::kBytes, prefix->message_bytes));
     used += prefix->framed_bytes();
+  }
+  return used;
+}
+
+size_t ServerCall::deliver_plain(std::string_view input) {
+  size_t used = 0;
+  while (!ended_ && !paused_ && used < input.size()) {
+    const size_t bytes =
+        static_cast<ExchangeHandler&>(*handler_).measure_message(input.substr(used));
+    if (bytes == 0) break;
+    connection_.leave_line(*this);
+    hand_over(input.substr(used, bytes));
+    used += bytes;
   }
   return used;
 }
@@ -150,6 +186,10 @@ void ServerCall::pass(const Prefix& prefix, std::string_view message) {
     if (!status.ok()) return refuse(std::move(status));
     message = inflated;
   }
+  hand_over(message);
+}
+
+void ServerCall::hand_over(std::string_view message) {
   last_input_bytes_ = message.size();
   connection_.set_allowance(*this, 0);
   handler_->on_message(message);
@@ -157,6 +197,7 @@ void ServerCall::pass(const Prefix& prefix, std::string_view message) {
 
 void ServerCall::on_window_used() {
   if (ended_ || paused_) return;
+  if (is_plain_) return keep_plain_window();
   const std::optional<Prefix> prefix = read_prefix(input_);
   const size_t framed = prefix ? prefix->framed_bytes() : Prefix::kBytes;
   const size_t missing = framed - std::min(framed, input_.size());
@@ -171,14 +212,34 @@ void ServerCall::on_window_used() {
   connection_.need_flush();
 }
 
+void ServerCall::keep_plain_window() {
+  if (input_ended_) return;
+  if (input_.size() < kWindowBytes) {
+    connection_.http().keep_window(*this, kWindowBytes - input_.size(), 1);
+  } else if (allowance_bytes_ > 0 || connection_.admit(*this, server_.options_.message_bytes_max)) {
+    connection_.http().keep_window(*this, kPlainWindowBytes, 1);
+  }
+  connection_.need_flush();
+}
+
 void ServerCall::on_data_end() {
   input_ended_ = true;
+  if (is_plain_) {
+    deadline_ = Monotonic::max();
+    connection_.leave_line(*this);
+  }
   pass_end();
   count_handler();
 }
 
 void ServerCall::pass_end() {
   if (!input_ended_ || !is_handled() || paused_ || place_in_line_) return;
+  if (is_plain_ && !input_.empty()) {
+    deliver_held();  // a pause may have ended in this turn
+    if (!ended_ && !paused_ && !input_.empty()) hand_over(std::exchange(input_, {}));
+    count_buffers();
+    if (ended_ || paused_) return;
+  }
   if (std::exchange(told_input_end_, true)) return;
   if (!input_.empty()) return refuse({Code::kInternal, "the request ends within a message"});
   // This looks like a unary call, whose handler holds the request until it answers.
@@ -198,11 +259,8 @@ void ServerCall::pause_input(bool paused) {
 void ServerCall::begin_message(size_t bytes) {
   if (ended_) return;
   CHECK(unwritten_bytes_ == 0, "the previous message is incomplete");
-  if (!std::exchange(has_output_, true)) {
-    connection_.note_served();
-    if (told_input_end_) connection_.set_allowance(*this, 0);
-  }
-  if (output().empty()) connection_.note_progress();
+  connection_.note_served();
+  note_output();
   unwritten_bytes_ = bytes;
   output().begin_message(bytes);
   send_output();
@@ -224,8 +282,44 @@ void ServerCall::write(std::shared_ptr<const std::string> bytes) {
   send_output();
 }
 
+void ServerCall::reply(const ReplyHead& head, std::string_view body) {
+  if (ended_) return;
+  connection_.http().respond(*this, head, body.size());
+  write_chunk(body);
+  end_reply();
+}
+
+void ServerCall::begin_reply(const ReplyHead& head) {
+  if (ended_) return;
+  deadline_ = Monotonic::max();
+  connection_.http().respond(*this, head, std::nullopt);
+  connection_.need_flush();
+}
+
+void ServerCall::write_chunk(std::string_view bytes) {
+  if (ended_ || metadata(":method") == "HEAD") return;
+  note_output();
+  connection_.http().send_body(*this, bytes);
+  count_output();
+}
+
+void ServerCall::end_reply() {
+  if (ended_) return;
+  connection_.http().end_body(*this);
+  end();
+}
+
+void ServerCall::note_output() {
+  if (!std::exchange(has_output_, true) && told_input_end_) connection_.set_allowance(*this, 0);
+  if (output().empty()) connection_.note_progress();
+}
+
 void ServerCall::send_output() {
   connection_.session().send(*this);
+  count_output();
+}
+
+void ServerCall::count_output() {
   connection_.need_flush();
   count_buffers();
   server_.report_large_growth();
@@ -263,7 +357,7 @@ void ServerCall::refuse(Status status, std::string_view http_status) {
 }
 
 void ServerCall::reset(Reset reason) {
-  connection_.session().reset(*this, reason);
+  connection_.http().reset(*this, reason);
   deadline_ = Monotonic::max();
   end();
 }
@@ -287,7 +381,9 @@ Monotonic ServerCall::review() {
   if (closed_) return Monotonic::max();
   count_handler();
   if (server_.now() < deadline_) return deadline_;
-  if (!ended_ && output().empty() && unwritten_bytes_ == 0) {
+  if (!ended_ && is_plain_) {
+    reply({408}, "the body of the request has not arrived in time\n");
+  } else if (!ended_ && output().empty() && unwritten_bytes_ == 0) {
     refuse({Code::kDeadlineExceeded, "context deadline exceeded"});
   } else {
     // The status would have to wait behind output that the client no longer wants.

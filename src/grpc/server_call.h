@@ -1,6 +1,7 @@
-// ServerCall: a Call on a stream of a ServerConnection, which owns it. Its functions only queue
-// work. Its handler runs when input arrives, and in attend(). A call has ended when its handler has
-// nothing more to do, and is destroyed once its stream is closed too.
+// ServerCall: a Call or an Exchange on a stream of a ServerConnection, which owns it. The headers
+// decide which. Its functions only queue work. Its handler runs when input arrives, and in
+// attend(). A call has ended when its handler has nothing more to do, and is destroyed once its
+// stream is closed too.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +22,7 @@ namespace kvorum::grpc {
 class Server;
 class ServerConnection;
 
-class ServerCall final : public Call, public Stream {
+class ServerCall final : public Call, public Exchange, public Stream {
  public:
   // What a client may send on a stream unasked. A larger message needs the connection's allowance.
   static constexpr size_t kWindowBytes = size_t{32} << 10;
@@ -39,6 +40,13 @@ class ServerCall final : public Call, public Stream {
   void pause_input(bool paused) override;
   void finish(Status status) override;
   void abort(bool harmless) override;
+
+  std::string_view refusal() const override;
+  void note_served() override;
+  void reply(const ReplyHead& head, std::string_view body) override;
+  void begin_reply(const ReplyHead& head) override;
+  void write_chunk(std::string_view bytes) override;
+  void end_reply() override;
 
   // Makes the calls to the handler that are due, or releases it. False if there was no handler.
   bool attend();
@@ -68,14 +76,20 @@ class ServerCall final : public Call, public Stream {
   void on_closed(Reset reason) override;
 
   bool is_handled() const { return !ended_ && handler_ != nullptr; }
+  void begin_exchange();
   bool accept_headers();
   void tell_shutdown();
   size_t deliver(std::string_view input);
+  size_t deliver_plain(std::string_view input);
   void deliver_held();
   bool admit(const Prefix& prefix);
   void pass(const Prefix& prefix, std::string_view message);
+  void hand_over(std::string_view message);
+  void keep_plain_window();
   void pass_end();
+  void note_output();
   void send_output();
+  void count_output();
   void refuse(Status status, std::string_view http_status = "200");
   void reset(Reset reason);
   void end();
@@ -88,7 +102,7 @@ class ServerCall final : public Call, public Stream {
   Monotonic deadline_ = Monotonic::max();
   std::string headers_;          // { name_size:u32le value_size:u32le name value }
   size_t header_bytes_ = 0;      // as HTTP/2 counts them
-  std::string input_;            // not delivered yet; it begins with a prefix
+  std::string input_;            // not delivered yet; it begins with a message or its prefix
   size_t last_input_bytes_ = 0;  // the size of the latest message
   size_t unwritten_bytes_ = 0;   // of the message that was begun
   // As counted by the connection.
@@ -100,6 +114,7 @@ class ServerCall final : public Call, public Stream {
   std::optional<std::list<ServerCall*>::iterator> place_in_line_;
 
   bool has_headers_ = false;
+  bool is_plain_ = false;  // an Exchange, whose handler is an ExchangeHandler
   bool is_gzip_ = false;
   bool paused_ = false;
   bool input_ended_ = false;

@@ -1,7 +1,5 @@
 #include "grpc/server_connection.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -21,7 +19,13 @@ constexpr std::chrono::seconds kAnnouncementTime{1};
 constexpr std::chrono::seconds kReviewPeriod{1};
 // After so long without progress, output gives way to a reply that needs its memory.
 constexpr std::chrono::seconds kStalledTime{2};
+// HTTP/1 has no pings, so a client that neither reads nor can be read from is given up.
+constexpr std::chrono::seconds kHttp1StalledTime{75};
+// An HTTP/1 client that only ends its side of the connection still gets a reply that comes so soon.
+constexpr std::chrono::seconds kHalfClosedTime{1};
 
+// Up to here, pipelined requests are read ahead, so that the end of the connection is noticed.
+constexpr size_t kWithheldBytesMax = size_t{64} << 10;
 // Further output stays with its calls, where it can be shared, dropped, and sent in turns.
 constexpr size_t kSocketBytesMax = size_t{256} << 10;
 // Only a client that keeps calling without reading has more.
@@ -56,32 +60,42 @@ size_t ServerConnection::on_input(net::Connection&, std::string_view input) {
   if (phase_ == Phase::kGreeting) choose_protocol(input);
   if (phase_ == Phase::kGreeting) return 0;
   if (phase_ != Phase::kServing) return input.size();
-  if (!session_->receive(input) || session_->queued_frames() > kQueuedFramesMax) close();
+  size_t used = input.size();
+  if (http1_) {
+    used = receive_http1(input);
+  } else if (!session_->receive(input) || session_->queued_frames() > kQueuedFramesMax) {
+    close();
+  }
   need_flush();
   count_session();
   server_.report_large_growth();
-  return input.size();
+  return used;
 }
 
 void ServerConnection::choose_protocol(std::string_view input) {
   if (const auto& certified_users = server_.options_.certified_users) {
     endpoints_.certified_users = certified_users(*socket_);
   }
+  const auto accept = [this]() -> Stream& { return accept_stream(); };
   if (input.starts_with(Session::kPreface)) {
-    session_.emplace(ServerCall::kWindowBytes, [this]() -> Stream& { return accept_stream(); });
-    phase_ = Phase::kServing;
+    http_ = &session_.emplace(ServerCall::kWindowBytes, accept);
   } else if (!Session::kPreface.starts_with(input)) {
-    serve_http1();
+    http1_ = std::make_unique<Http1Session>(ServerCall::kWindowBytes, accept);
+    http_ = http1_.get();
   }
+  if (http_ != nullptr) phase_ = Phase::kServing;
 }
 
-void ServerConnection::serve_http1() {
-  constexpr std::string_view kText = "This port speaks gRPC, which needs HTTP/2.\n";
-  socket_->send(
-      fmt::format("HTTP/1.1 505 HTTP Version Not Supported\r\nContent-Type: text/plain\r\n"
-                  "Content-Length: {}\r\nConnection: close\r\n\r\n{}",
-                  kText.size(), kText));
-  linger();
+size_t ServerConnection::receive_http1(std::string_view input) {
+  const size_t used = http1_->receive(input);
+  withholds_input_ = used < input.size() && !http1_->takes_input();
+  if (input.size() - used > kWithheldBytesMax) socket_->pause_reading();
+  return used;
+}
+
+bool ServerConnection::on_input_end(net::Connection& socket) {
+  input_ended_ = true;
+  return http1_ && (!calls_.empty() || withholds_input_ || socket.output_bytes() > 0);
 }
 
 Stream& ServerConnection::accept_stream() {
@@ -138,13 +152,18 @@ void ServerConnection::need_flush() {
 void ServerConnection::flush() {
   if (phase_ == Phase::kServing) {
     const size_t unsent = socket_->output_bytes();
-    const bool has_more = unsent >= kSocketBytesMax ||
-                          session_->take_output(socket_->out(), kSocketBytesMax - unsent);
+    const bool has_more =
+        unsent >= kSocketBytesMax || http_->take_output(socket_->out(), kSocketBytesMax - unsent);
     count_session();
     if (has_more) {
       socket_->want_drained();
-    } else if (session_->is_over()) {
+    } else if (http_->is_over()) {
       linger();
+    }
+    if (withholds_input_ && (http1_->takes_input() || phase_ == Phase::kLingering)) {
+      withholds_input_ = false;
+      socket_->resume_reading();
+      socket_->process_again();
     }
   }
   needs_flush_ = false;
@@ -167,15 +186,22 @@ void ServerConnection::tick() {
     if (now - since_ > kLastBytesTime) close();
     return;
   }
-  if (phase_ == Phase::kGreeting || !session_->is_greeted()) {
+  if (phase_ == Phase::kGreeting || !http_->is_greeted()) {
     if (now - since_ > kGreetingTime) return close();
     if (phase_ == Phase::kGreeting) return;
   }
-  if (now >= refuse_at_ && !session_->refuses_streams()) {
-    session_->refuse_streams();
+  if (http1_ && is_http1_overdue()) return close();
+  if (now >= refuse_at_ && !http_->refuses_streams()) {
+    http_->refuse_streams();
     need_flush();
   }
   if (now >= review_at_) review_calls();
+}
+
+bool ServerConnection::is_http1_overdue() const {
+  const auto silence = server_.now() - socket_->active_at();
+  if (socket_->output_bytes() == 0 && input_ended_) return silence > kHalfClosedTime;
+  return (socket_->output_bytes() > 0 || socket_->reading_paused()) && silence > kHttp1StalledTime;
 }
 
 // Calls do not move review_at_ back when they end, so a deadline costs a call one comparison.
@@ -197,7 +223,9 @@ void ServerConnection::change_held(size_t before, size_t after) {
 }
 
 void ServerConnection::count_session() {
-  const size_t bytes = kSessionOverheadBytes + session_->queued_frames() * kQueuedFrameBytes;
+  const size_t bytes = http1_
+                           ? http1_->held_bytes()
+                           : kSessionOverheadBytes + session_->queued_frames() * kQueuedFrameBytes;
   change_held(std::exchange(session_bytes_, bytes), bytes);
 }
 
@@ -228,7 +256,7 @@ std::optional<Monotonic> ServerConnection::idle_since() const {
 void ServerConnection::drain() {
   if (phase_ == Phase::kGreeting) close();
   if (phase_ != Phase::kServing) return;
-  session_->announce_shutdown();
+  http_->announce_shutdown();
   refuse_at_ = server_.now() + kAnnouncementTime;
   need_flush();
   for (const auto& call : calls_) call->need_attention();
@@ -245,8 +273,8 @@ bool ServerConnection::is_drained() const {
 // The GOAWAY lets the client repeat a call that is on its way.
 void ServerConnection::displace() {
   if (phase_ == Phase::kServing) {
-    session_->refuse_streams();
-    session_->take_output(socket_->out(), kSocketBytesMax);
+    http_->refuse_streams();
+    http_->take_output(socket_->out(), kSocketBytesMax);
     socket_->release_output();
   }
   close();

@@ -1,4 +1,4 @@
-// ServerConnection: one client of a Server, on the server's loop. It joins a socket to a Session,
+// ServerConnection: one client of a Server, on the server's loop. It joins a socket to a session,
 // and owns the calls. Closing only sets flags, so it is safe while a handler runs. The server
 // destroys the connection once its socket and its calls have gone.
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "grpc/http1_session.h"
 #include "grpc/server_call.h"
 #include "grpc/session.h"
 #include "net/address.h"
@@ -33,6 +34,8 @@ class ServerConnection final : private net::ConnectionHandler {
   ServerConnection& operator=(const ServerConnection&) = delete;
 
   // For its calls.
+  HttpSession& http() { return *http_; }
+  bool is_http2() const { return session_.has_value(); }
   Session& session() { return *session_; }
   const net::Endpoints& endpoints() const { return endpoints_; }
   std::string_view refusal() const;
@@ -77,11 +80,13 @@ class ServerConnection final : private net::ConnectionHandler {
   };
 
   size_t on_input(net::Connection& socket, std::string_view input) override;
+  bool on_input_end(net::Connection& socket) override;
   void on_drained(net::Connection& socket) override;
   void on_closed(net::Connection& socket, net::CloseReason reason) override;
 
   void choose_protocol(std::string_view input);
-  void serve_http1();
+  size_t receive_http1(std::string_view input);
+  bool is_http1_overdue() const;
   Stream& accept_stream();
   void count_session();
   void review_calls();
@@ -94,8 +99,11 @@ class ServerConnection final : private net::ConnectionHandler {
   net::Connection* socket_;  // null after on_closed
   net::Endpoints endpoints_;
   std::vector<std::unique_ptr<ServerCall>> calls_;
-  std::optional<Session> session_;  // from the preface on
-  std::list<ServerCall*> line_;     // for the allowance
+  // The first bytes choose one of them, and http_ points to it.
+  std::optional<Session> session_;
+  std::unique_ptr<Http1Session> http1_;
+  HttpSession* http_ = nullptr;
+  std::list<ServerCall*> line_;  // for the allowance
   size_t admitted_bytes_ = 0;
   size_t held_bytes_ = 0;     // as counted by the server; without socket buffers and shared bytes
   size_t session_bytes_ = 0;  // of these
@@ -107,6 +115,8 @@ class ServerConnection final : private net::ConnectionHandler {
   Monotonic refuse_at_ = Monotonic::max();
   bool served_ = false;
   bool needs_flush_ = false;
+  bool withholds_input_ = false;  // until the HTTP/1 session takes input again
+  bool input_ended_ = false;
 };
 
 }  // namespace kvorum::grpc

@@ -142,7 +142,7 @@ struct Session::Callbacks {
 
   // Decides the size of the next DATA frame, which write_data() then writes.
   static ssize_t plan_data(nghttp2_session*, int32_t, uint8_t*, size_t room, uint32_t* flags,
-                           nghttp2_data_source* source, void* session) {
+                           nghttp2_data_source* source, void*) {
     Stream& stream = *static_cast<Stream*>(source->ptr);
     if (stream.output_.empty() && !stream.output_ends_) {
       stream.awaits_output_ = true;
@@ -152,7 +152,7 @@ struct Session::Callbacks {
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     if (stream.output_ends_ && size == stream.output_.size()) {
       *flags |= NGHTTP2_DATA_FLAG_EOF;
-      if (self(session).accept_) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+      if (stream.trailers_) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     }
     return static_cast<ssize_t>(size);
   }
@@ -164,7 +164,7 @@ struct Session::Callbacks {
     const int result = guarded(session, [&] {
       out.append(native_text(header, kFrameHeaderBytes));
       stream.output_.move_to(out, size);
-      if (self(session).accept_ && stream.output_ends_ && stream.output_.empty()) {
+      if (stream.trailers_ && stream.output_ends_ && stream.output_.empty()) {
         self(session).send_trailers(stream, {});
       }
       stream.on_output_taken();
@@ -316,7 +316,7 @@ void Session::finish(Stream& stream, Status status, std::string_view http_status
 
 // Without earlier headers, this is gRPC's "Trailers-Only" response.
 void Session::send_trailers(Stream& stream, std::string_view http_status) {
-  const Status& status = stream.trailers_;
+  const Status& status = *stream.trailers_;
   const std::string code = std::to_string(static_cast<unsigned>(status.code));
   const std::string text = encode_status_message(status.message);
   std::array<nghttp2_nv, 5> fields{};
@@ -334,6 +334,25 @@ void Session::send_trailers(Stream& stream, std::string_view http_status) {
   }
   note(nghttp2_submit_headers(native_, NGHTTP2_FLAG_END_STREAM, stream.id_, nullptr, fields.data(),
                               count, nullptr));
+}
+
+void Session::respond(Stream& stream, const ReplyHead& head, std::optional<size_t> body_bytes) {
+  const std::string status = std::to_string(head.status);
+  const std::string length = std::to_string(body_bytes.value_or(0));
+  std::vector fields{native_field(":status", status, NGHTTP2_NV_FLAG_NO_COPY_NAME),
+                     native_field("content-type", head.content_type, kStaticField)};
+  if (!head.allow.empty()) fields.push_back(native_field("allow", head.allow, kStaticField));
+  if (body_bytes) {
+    fields.push_back(native_field("content-length", length, NGHTTP2_NV_FLAG_NO_COPY_NAME));
+  }
+  stream.has_sent_headers_ = true;
+  const nghttp2_data_provider body = Callbacks::provider(stream);
+  note(nghttp2_submit_response(native_, stream.id_, fields.data(), fields.size(), &body));
+}
+
+void Session::send_body(Stream& stream, std::string_view bytes) {
+  stream.output_.append(bytes);
+  send(stream);
 }
 
 void Session::reset(Stream& stream, Reset reason) {

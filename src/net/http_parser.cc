@@ -90,7 +90,7 @@ class HttpParser::Message final : public beast::http::basic_parser<true> {
  public:
   explicit Message(HttpParser& owner) : owner_(owner) {
     header_limit(4 * kHeadBytesMax);  // gather_head() has a lower one, which omits line ends
-    body_limit(uint64_t{kBodyBytesMax});
+    body_limit(owner.body_bytes_max_);
   }
 
   size_t feed(std::string_view bytes, beast::error_code& code) {
@@ -153,7 +153,7 @@ class HttpParser::Message final : public beast::http::basic_parser<true> {
   HttpParser& owner_;
 };
 
-HttpParser::HttpParser() = default;
+HttpParser::HttpParser(uint64_t body_bytes_max) : body_bytes_max_(body_bytes_max) {}
 HttpParser::~HttpParser() = default;
 
 size_t HttpParser::parse(std::string_view input) {

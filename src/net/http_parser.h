@@ -65,7 +65,8 @@ class HttpParser {
 
   enum class Progress : uint8_t { kHead, kBody, kComplete, kFailed };
 
-  HttpParser();
+  // The error for a longer body names the default limit.
+  explicit HttpParser(uint64_t body_bytes_max = kBodyBytesMax);
   ~HttpParser();
   HttpParser(const HttpParser&) = delete;
   HttpParser& operator=(const HttpParser&) = delete;
@@ -96,6 +97,7 @@ class HttpParser {
   size_t parse_body(std::string_view input);
   void refuse(HttpError error);
 
+  const uint64_t body_bytes_max_;
   Progress progress_ = Progress::kHead;
   std::string head_;  // its complete lines, each with CR LF
   size_t line_bytes_ = 0;

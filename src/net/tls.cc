@@ -32,10 +32,10 @@ Status require_regular_file(const std::string& path) {
 // Ports share a context, so a stream with TlsRole::kAcceptsHttp2 is marked by its application data.
 int choose_http2(SSL* ssl, const unsigned char** chosen, unsigned char* chosen_bytes,
                  const unsigned char* offers, unsigned offers_bytes, void*) {
-  static constexpr unsigned char kHttp2[] = {2, 'h', '2'};
+  static constexpr unsigned char kProtocols[] = "\x02h2\x08http/1.1";
   if (SSL_get_app_data(ssl) == nullptr) return SSL_TLSEXT_ERR_NOACK;
   const int result = SSL_select_next_proto(const_cast<unsigned char**>(chosen), chosen_bytes,
-                                           kHttp2, sizeof kHttp2, offers, offers_bytes);
+                                           kProtocols, sizeof kProtocols - 1, offers, offers_bytes);
   return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 

@@ -129,9 +129,7 @@ TEST(GrpcInput, RefusesBadHeadersWithoutAHandler) {
     std::string status;
   };
   const Case cases[] = {
-      {{{"content-type", "application/grpcx"}},
-       "415",
-       "3 invalid gRPC request content-type \"application/grpcx\""},
+      {{{"content-type", "application/grpcx"}}, "415", ""},
       {{{":method", "PUT"}}, "405", "13 a gRPC request must have the method POST"},
       {{{"grpc-timeout", "5x"}}, "400", "13 malformed grpc-timeout: 5x"},
       {{{"grpc-encoding", "snappy"}},

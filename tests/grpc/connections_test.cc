@@ -80,10 +80,10 @@ TEST(GrpcConnections, AnswersPingsWhileIdle) {
 
 TEST(GrpcConnections, TellsAnHttp1ClientWhatThePortSpeaks) {
   Rig rig;
-  Peer& peer = raw(rig.connect(), "PUT / HTTP/1.1\r\n\r\n");
+  Peer& peer = raw(rig.connect(), "PUT / HTTP/1.1\r\nConnection: close\r\n\r\n");
   EXPECT_TRUE(rig.until([&] { return peer.ended; }));
-  EXPECT_TRUE(peer.latest.starts_with("HTTP/1.1 505 ")) << peer.latest;
-  EXPECT_TRUE(peer.latest.ends_with("\r\n\r\nThis port speaks gRPC, which needs HTTP/2.\n"));
+  EXPECT_TRUE(peer.latest.starts_with("HTTP/1.1 415 ")) << peer.latest;
+  EXPECT_TRUE(peer.latest.ends_with("\r\n\r\nThis port speaks only gRPC.\n"));
 }
 
 TEST(GrpcConnections, EndsWithItsCallsAfterAMalformedFrame) {

@@ -253,7 +253,7 @@ class Rig : public RigBase {
   // Each end sees, and answers, what the other has sent so far.
   void settle(Peer& peer) {
     for (int i = 0; i < 3; ++i) {
-      EXPECT_EQ(status_of(peer.open("/", {{"content-type", "none"}}).end())[0], '3');
+      EXPECT_TRUE(status_of(peer.open("/", {{":method", "PUT"}}).end()).starts_with("13 "));
     }
   }
 

@@ -62,8 +62,9 @@ TEST_F(GrpcTls, AgreesToHttp2AndServesACall) {
   EXPECT_EQ(asked.body, framed("secret"));
 }
 
-TEST_F(GrpcTls, AgreesToNothingElse) {
-  EXPECT_EQ(shake_hands(rig.dial(), "\x08http/1.1"), "");
+TEST_F(GrpcTls, AgreesToHttp1AndNothingElse) {
+  EXPECT_EQ(shake_hands(rig.dial(), "\x08http/1.1"), "http/1.1");
+  EXPECT_EQ(shake_hands(rig.dial(), "\x06spdy/3"), "");
 }
 
 TEST_F(GrpcTls, OtherPortsWithTheSameContextDoNotAgreeToHttp2) {
