@@ -8,8 +8,16 @@ namespace {
 
 using grpc::MessageWriter;
 
-enum HeaderField : uint32_t { kClusterId = 1, kMemberId, kHeaderRevision, kHeaderTerm };
-enum KeyValueField : uint32_t { kKvKey = 1, kKvCreate, kKvMod, kKvVersion, kKvValue, kKvLease };
+constexpr uint32_t kClusterId = schema::kResponseHeader.tag("cluster_id");
+constexpr uint32_t kMemberId = schema::kResponseHeader.tag("member_id");
+constexpr uint32_t kHeaderRevision = schema::kResponseHeader.tag("revision");
+constexpr uint32_t kHeaderTerm = schema::kResponseHeader.tag("raft_term");
+constexpr uint32_t kKvKey = schema::kKeyValue.tag("key");
+constexpr uint32_t kKvCreate = schema::kKeyValue.tag("create_revision");
+constexpr uint32_t kKvMod = schema::kKeyValue.tag("mod_revision");
+constexpr uint32_t kKvVersion = schema::kKeyValue.tag("version");
+constexpr uint32_t kKvValue = schema::kKeyValue.tag("value");
+constexpr uint32_t kKvLease = schema::kKeyValue.tag("lease");
 
 size_t content_size(const KeyValue& kv) {
   return MessageWriter::bytes_size(kKvKey, kv.key.size()) +

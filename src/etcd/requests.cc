@@ -2,7 +2,7 @@
 
 #include <type_traits>
 
-#include "etcd/messages.h"
+#include "etcd/schema.h"
 #include "etcd/validation.h"
 #include "grpc/protobuf.h"
 
@@ -26,50 +26,52 @@ bool take(const Field& field, Number& into) {
   return field.wire == Field::Wire::kNumber;
 }
 
-// For a message whose fields have the numbers 1, 2, … Unknown fields are skipped.
-template <class... Members>
+// The members are in the order of the table's fields. Unknown fields are skipped.
+template <const schema::Message& table, class... Members>
 bool read_fields(std::string_view message, Members&... members) {
+  static_assert(table.fields.size() == sizeof...(members));
   return grpc::for_each_field(message, [&](const Field& field) {
-    uint32_t tag = 0;
-    return ((++tag != field.tag || take(field, members)) && ...);
+    size_t row = 0;
+    return ((table.fields[row++].tag != field.tag || take(field, members)) && ...);
   });
 }
 
 bool read(std::string_view message, RangeRequest& r) {
-  return read_fields(message, r.range.key, r.range.end, r.limit, r.revision, r.order, r.target,
-                     r.serializable, r.keys_only, r.count_only, r.min_mod, r.max_mod, r.min_create,
-                     r.max_create);
+  return read_fields<schema::kRangeRequest>(
+      message, r.range.key, r.range.end, r.limit, r.revision, r.order, r.target, r.serializable,
+      r.keys_only, r.count_only, r.min_mod, r.max_mod, r.min_create, r.max_create);
 }
 bool read(std::string_view message, PutRequest& r) {
-  return read_fields(message, r.key, r.value, r.lease, r.prev_kv, r.ignore_value, r.ignore_lease);
+  return read_fields<schema::kPutRequest>(message, r.key, r.value, r.lease, r.prev_kv,
+                                          r.ignore_value, r.ignore_lease);
 }
 bool read(std::string_view message, DeleteRequest& r) {
-  return read_fields(message, r.range.key, r.range.end, r.prev_kv);
+  return read_fields<schema::kDeleteRequest>(message, r.range.key, r.range.end, r.prev_kv);
 }
 bool read(std::string_view message, CompactRequest& r) {
-  return read_fields(message, r.revision, r.physical);
+  return read_fields<schema::kCompactRequest>(message, r.revision, r.physical);
 }
 bool read(std::string_view message, GrantRequest& r) {
-  return read_fields(message, r.ttl_s, r.id);
+  return read_fields<schema::kGrantRequest>(message, r.ttl_s, r.id);
 }
 bool read(std::string_view message, LeaseRequest& r) {
-  return read_fields(message, r.id);
+  return read_fields<schema::kLeaseId>(message, r.id);
 }
 bool read(std::string_view message, TimeToLiveRequest& r) {
-  return read_fields(message, r.id, r.keys);
+  return read_fields<schema::kTimeToLiveRequest>(message, r.id, r.keys);
 }
 bool read(std::string_view message, MemberListRequest& r) {
-  return read_fields(message, r.linearizable);
+  return read_fields<schema::kMemberListRequest>(message, r.linearizable);
 }
 bool read(std::string_view message, AlarmRequest& r) {
   int64_t member = 0;
-  return read_fields(message, r.action, member, r.type);
+  return read_fields<schema::kAlarmRequest>(message, r.action, member, r.type);
 }
 bool read(std::string_view message, AuthenticateRequest& r) {
-  return read_fields(message, r.name, r.password);
+  return read_fields<schema::kAuthenticateRequest>(message, r.name, r.password);
 }
 bool read(std::string_view message, MoveLeaderRequest& r) {
-  return read_fields(message, r.target);
+  return read_fields<schema::kMoveLeaderRequest>(message, r.target);
 }
 bool read(std::string_view message, EmptyRequest&) {
   return grpc::for_each_field(message, [](const Field&) { return true; });
@@ -77,8 +79,13 @@ bool read(std::string_view message, EmptyRequest&) {
 
 // The operand is a oneof, with a field for each target. One of another target counts as zero.
 bool read(std::string_view message, Compare& compare) {
-  enum : uint32_t { kResult = 1, kTarget, kKey, kFirstOperand, kValue = 7, kLastOperand };
-  constexpr uint32_t kRangeEnd = 64;
+  constexpr uint32_t kResult = schema::kCompare.tag("result");
+  constexpr uint32_t kTarget = schema::kCompare.tag("target");
+  constexpr uint32_t kKey = schema::kCompare.tag("key");
+  constexpr uint32_t kFirstOperand = schema::kCompare.tag("version");
+  constexpr uint32_t kValue = schema::kCompare.tag("value");
+  constexpr uint32_t kLastOperand = schema::kCompare.tag("lease");
+  constexpr uint32_t kRangeEnd = schema::kCompare.tag("range_end");
   Field operand;
   const bool ok = grpc::for_each_field(message, [&](const Field& field) {
     if (field.tag == kResult) return take(field, compare.result);
@@ -100,7 +107,9 @@ bool read(std::string_view message, Compare& compare) {
 class TxnReader {
  public:
   bool read_txn(std::string_view message, TxnRequest& txn, size_t depth) {
-    enum : uint32_t { kCompare = 1, kSuccess, kFailure };
+    constexpr uint32_t kCompare = schema::kTxnRequest.tag("compare");
+    constexpr uint32_t kSuccess = schema::kTxnRequest.tag("success");
+    constexpr uint32_t kFailure = schema::kTxnRequest.tag("failure");
     return grpc::for_each_field(message, [&](const Field& field) {
       if (field.tag > kFailure) return true;
       if (field.wire != Field::Wire::kBytes) return false;
@@ -115,13 +124,16 @@ class TxnReader {
 
  private:
   bool read_op(std::string_view message, Op& op, size_t depth) {
-    namespace tag = field::op;
+    constexpr uint32_t kRange = schema::kRequestOp.tag("request_range");
+    constexpr uint32_t kPut = schema::kRequestOp.tag("request_put");
+    constexpr uint32_t kDeleteRange = schema::kRequestOp.tag("request_delete_range");
+    constexpr uint32_t kTxn = schema::kRequestOp.tag("request_txn");
     return grpc::for_each_field(message, [&](const Field& field) {
-      if (field.tag > tag::kTxn) return true;
+      if (field.tag > kTxn) return true;
       if (field.wire != Field::Wire::kBytes) return false;
-      if (field.tag == tag::kRange) return read(field.bytes, op.request.emplace<RangeRequest>());
-      if (field.tag == tag::kPut) return read(field.bytes, op.request.emplace<PutRequest>());
-      if (field.tag == tag::kDeleteRange) {
+      if (field.tag == kRange) return read(field.bytes, op.request.emplace<RangeRequest>());
+      if (field.tag == kPut) return read(field.bytes, op.request.emplace<PutRequest>());
+      if (field.tag == kDeleteRange) {
         return read(field.bytes, op.request.emplace<DeleteRequest>());
       }
       return read_txn(field.bytes, op.request.emplace<TxnRequest>(), depth + 1);
@@ -151,16 +163,22 @@ struct WatchFilters {
 
 bool read(std::string_view message, WatchRequest& r) {
   using Kind = WatchRequest::Kind;
+  constexpr uint32_t kCreate = schema::kWatchRequest.tag("create_request");
+  constexpr uint32_t kCancel = schema::kWatchRequest.tag("cancel_request");
+  constexpr uint32_t kProgress = schema::kWatchRequest.tag("progress_request");
   return grpc::for_each_field(message, [&r](const Field& field) {
-    if (field.tag > static_cast<uint32_t>(Kind::kProgress)) return true;
+    if (field.tag > kProgress) return true;
     if (field.wire != Field::Wire::kBytes) return false;
     r = {};
-    r.kind = static_cast<Kind>(field.tag);
-    if (r.kind == Kind::kCancel) return read_fields(field.bytes, r.id);
+    r.kind = field.tag == kCreate   ? Kind::kCreate
+             : field.tag == kCancel ? Kind::kCancel
+                                    : Kind::kProgress;
+    if (r.kind == Kind::kCancel) return read_fields<schema::kWatchCancelRequest>(field.bytes, r.id);
     if (EmptyRequest nothing; r.kind == Kind::kProgress) return read(field.bytes, nothing);
     WatchFilters filters{r};
-    return read_fields(field.bytes, r.range.key, r.range.end, r.start_revision, r.progress_notify,
-                       filters, r.prev_kv, r.id, r.fragment);
+    return read_fields<schema::kWatchCreateRequest>(field.bytes, r.range.key, r.range.end,
+                                                    r.start_revision, r.progress_notify, filters,
+                                                    r.prev_kv, r.id, r.fragment);
   });
 }
 
