@@ -13,6 +13,9 @@ kvorum_process_test(etcd.more_faults SCRIPT faults_test.py
   SECONDS 30 LOAD 2 LABELS etcd release)
 kvorum_process_test(etcd.port SCRIPT port_test.py SECONDS 12 LABELS etcd IN_CI_WITH address thread)
 kvorum_process_test(etcd.logins SCRIPT logins_test.py SECONDS 8 LABELS etcd IN_CI_WITH address)
+kvorum_process_test(etcd.gateway SCRIPT gateway_test.py SECONDS 12 LABELS etcd IN_CI_WITH address)
+kvorum_process_test(etcd.gateway_comparison SCRIPT gateway_comparison_test.py SECONDS 10
+  LABELS etcd long)
 kvorum_process_test(etcd.maintenance SCRIPT maintenance_test.py SECONDS 20 LABELS etcd long)
 kvorum_process_test(etcd.import SCRIPT import_test.py ARGUMENTS OneNode Restored Command
   SECONDS 8 LABELS etcd import IN_CI_WITH address)

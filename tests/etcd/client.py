@@ -60,12 +60,16 @@ class Stream:
     """A call with streams in both directions. It reads only a few messages ahead of the test."""
 
     def __init__(self, channel, method, metadata, timeout):
-        self.method, self.timeout = method, timeout
-        self.requests, self.responses = queue.SimpleQueue(), queue.SimpleQueue()
-        self.room = threading.Semaphore(4)
-        self.ended = None
+        self.requests = queue.SimpleQueue()
         begin = channel.stream_stream(PATHS.get(method, method))
         self.call = begin(iter(self.requests.get, None), metadata=metadata)
+        self.begin(method, timeout)
+
+    def begin(self, method, timeout):
+        self.method, self.timeout = method, timeout
+        self.responses = queue.SimpleQueue()
+        self.room = threading.Semaphore(4)
+        self.ended = None
         threading.Thread(target=self.read, daemon=True).start()
 
     def __enter__(self):

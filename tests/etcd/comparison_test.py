@@ -174,6 +174,11 @@ UNUSUAL = [
 class Comparison:
     """The tests. A subclass provides the node that gets the requests."""
 
+    damaged_share = 0.03
+
+    def connect(self, node):
+        return servers.connect(node)
+
     @contextlib.contextmanager
     def pair(self, seed=SEED):
         harness.require_program("etcd")
@@ -182,7 +187,7 @@ class Comparison:
         with contextlib.ExitStack() as stack:
             nodes = [stack.enter_context(self.node())]
             nodes += stack.enter_context(servers.EtcdCluster(1)).nodes
-            clients = [stack.enter_context(servers.connect(node)) for node in nodes]
+            clients = [stack.enter_context(self.connect(node)) for node in nodes]
             pair = Pair(*clients, DIFFERENCES, is_control=self.kind == "etcd")
             stack.callback(pair.close)
             try:
@@ -215,7 +220,7 @@ class Comparison:
                         requests.focus()
                     if requests.maybe(0.1):
                         self.use_watches(pair, requests)
-                    elif requests.maybe(0.03):
+                    elif requests.maybe(self.damaged_share):
                         pair.call(*requests.damaged())
                     else:
                         pair.call(*requests.call(), UNKNOWN_FIELDS * requests.maybe(0.05))

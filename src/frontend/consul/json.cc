@@ -54,12 +54,6 @@ void append_quoted(std::string& out, std::string_view text) {
   }
 }
 
-bool JsonScanner::is_outside(char c) {
-  if (c == '"' && !escaped) quoted = !quoted;
-  escaped = quoted && !escaped && c == '\\';
-  return !quoted;
-}
-
 void Indenter::append(std::string& out, std::string_view json) {
   const auto new_line = [&] { out.append(1, '\n').append(4 * depth_, ' '); };
   for (const char c : json) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/json_scanner.h"
 #include "base/result.h"
 
 namespace kvorum::consul {
@@ -21,15 +22,6 @@ Result<Json> parse_json(std::string_view text);
 // Bytes that are not UTF-8 become U+FFFD, here and in append_quoted().
 std::string text_of(const Json& value);
 void append_quoted(std::string& out, std::string_view text);
-
-// Follows the bytes of a JSON text.
-struct JsonScanner {
-  // Whether the next byte, `c`, is outside of all strings.
-  bool is_outside(char c);
-
-  bool quoted = false;
-  bool escaped = false;
-};
 
 // For ?pretty. It takes the pieces of a text that has no blanks outside of its strings.
 class Indenter {

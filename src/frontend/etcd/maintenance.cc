@@ -9,10 +9,6 @@ namespace kvorum::etcd {
 
 namespace {
 
-// Clients choose their behaviour by it. Kubernetes needs 3.5.13 for consistent reads from its
-// cache, and Patroni only parses digits.
-constexpr std::string_view kApiVersion = "3.6.0";
-
 std::vector<AlarmRequest::Type> alarms_of(const Backend::Health& health) {
   std::vector<AlarmRequest::Type> alarms;
   if (health.lacks_space) alarms.push_back(AlarmRequest::Type::kNoSpace);

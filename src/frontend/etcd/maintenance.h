@@ -8,6 +8,10 @@
 
 namespace kvorum::etcd {
 
+// Clients choose their behaviour by it. Kubernetes needs 3.5.13 for consistent reads from its
+// cache, and Patroni only parses digits.
+inline constexpr std::string_view kApiVersion = "3.6.0";
+
 std::string status_fields(const Header& own, const Backend::Health& health, const Summary& summary);
 std::string alarm_fields(const Header& own, const Backend::Health& health,
                          AlarmRequest::Type wanted);

@@ -29,8 +29,10 @@ uint64_t leading_digits_of(std::string_view cluster) {
 }
 
 grpc::ServerOptions server_options(const NodeServices& node, const Config& config,
-                                   const Certificates& certificates) {
+                                   const Certificates& certificates,
+                                   const etcd::gateway::Gateway& gateway) {
   grpc::ServerOptions options;
+  options.plain_http = [&gateway](grpc::Exchange& exchange) { return gateway.accept(exchange); };
   options.connections_max = config.etcd.max_connections;
   options.message_bytes_max = etcd::kMessageBytesMax;
   options.refusal = [&node](const net::Connection& connection) {
@@ -71,7 +73,9 @@ EtcdPort::EtcdPort(NodeServices& node, const Certificates& certificates,
       service_(loop_, *this,
                {std::chrono::milliseconds(config_->etcd.progress_interval_ms),
                 std::chrono::seconds(config_->etcd.auto_compaction_s), config_->http.port != 0}),
-      server_(loop_, server_options(node, *config_, certificates),
+      gateway_([this](grpc::Call& call) { return service_.accept(call); }, *this,
+               own_link(Reads::kLinearizable)),
+      server_(loop_, server_options(node, *config_, certificates, gateway_),
               [this](grpc::Call& call) { return service_.accept(call); }),
       memory_(node, loop_) {
   memory_.add("etcd", server_);
@@ -139,9 +143,11 @@ std::unique_ptr<etcd::Link> EtcdPort::link_for(const etcd::Client& client, Reads
   return std::make_unique<etcd::SocketLink>(loop_, accept, client.user, client.token);
 }
 
-std::unique_ptr<etcd::Link> EtcdPort::own_link() {
-  return std::make_unique<etcd::SocketLink>(loop_, [this](net::Fd socket) {
-    admit_relayed(node_, std::move(socket), {"etcd:0", "etcd:0", true}, kOwnEtcdLink);
+std::unique_ptr<etcd::Link> EtcdPort::own_link(Reads reads) {
+  static constexpr PortPolicy kLinearizable = etcd_link_policy(Consistency::kLinearizable, true);
+  const PortPolicy& policy = reads == Reads::kLocal ? kOwnEtcdLink : kLinearizable;
+  return std::make_unique<etcd::SocketLink>(loop_, [this, &policy](net::Fd socket) {
+    admit_relayed(node_, std::move(socket), {"etcd:0", "etcd:0", true}, policy);
   });
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <thread>
 
+#include "frontend/etcd/gateway/gateway.h"
 #include "frontend/etcd/service.h"
 #include "grpc/server.h"
 #include "node/certificates.h"
@@ -32,7 +33,8 @@ class EtcdPort final : private etcd::Backend, private Stage {
 
  private:
   std::unique_ptr<etcd::Link> link_for(const etcd::Client& client, Reads reads) override;
-  std::unique_ptr<etcd::Link> own_link() override;
+  std::unique_ptr<etcd::Link> own_link() override { return own_link(Reads::kLocal); }
+  std::unique_ptr<etcd::Link> own_link(Reads reads);
   int64_t revision() const override;
   void set_watching(bool watching) override { is_watching_.store(watching); }
   uint64_t access_version() const override;
@@ -57,6 +59,7 @@ class EtcdPort final : private etcd::Backend, private Stage {
   int64_t seen_revision_ = 0;
   net::EventLoop loop_;
   etcd::Service service_;
+  etcd::gateway::Gateway gateway_;
   grpc::Server server_;
   PortMemory memory_;
   std::thread thread_;
