@@ -33,6 +33,11 @@ kvorum_benchmark(watch_load
   SOURCES load/watch_load.cc load/watch_load_check.cc load/watch_load_etcd.cc
     load/watch_load_redis.cc load/watch_load_resume.cc load/watch_load_run.cc
   DEPENDS load_common)
+find_package(Boost 1.74 CONFIG REQUIRED)
+kvorum_benchmark(etcd_load
+  SOURCES load/etcd/connections.cc load/etcd/grpc_link.cc load/etcd/json_link.cc
+    load/etcd/leases.cc load/etcd/main.cc load/etcd/run.cc load/etcd/workloads.cc
+  DEPENDS load_common kvorum_net Boost::headers)
 
 kvorum_benchmark(delay_line SOURCES load/delay_line.cc DEPENDS kvorum_base)
 

@@ -64,6 +64,15 @@ void Sockets::send(size_t connection, std::string_view bytes) {
   if (sent != static_cast<ssize_t>(bytes.size())) die("send: {}", std::strerror(errno));
 }
 
+void Sockets::send_unless_closed(size_t connection, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t sent = ::send(sockets_[connection], bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent < 0 && (errno == EPIPE || errno == ECONNRESET)) return;
+    if (sent < 0) die("send: {}", std::strerror(errno));
+    bytes.remove_prefix(static_cast<size_t>(sent));
+  }
+}
+
 const std::vector<size_t>& Sockets::wait() {
   if (wait(std::chrono::milliseconds(kAnswerTimeoutMs)).empty()) {
     die("no answer within {} ms", kAnswerTimeoutMs);
@@ -114,6 +123,12 @@ void Sockets::reconnect(size_t connection, const std::string& endpoint, std::str
   if (sent >= 0 || errno != EAGAIN) die("can't connect to {}: {}", endpoint, std::strerror(errno));
   greetings_.emplace(connection, greeting);
   poll_for(EPOLL_CTL_ADD, connection, EPOLLOUT);
+}
+
+void Sockets::reconnect(size_t connection, const std::string& endpoint) {
+  CHECK(sockets_[connection] < 0, "the connection is still open");
+  sockets_[connection] = connect_to(endpoint);
+  poll_for(EPOLL_CTL_ADD, connection, EPOLLIN);
 }
 
 void Sockets::send_greeting(size_t connection) {

@@ -26,6 +26,8 @@ class Sockets {
 
   // Waits until the kernel has taken all, which it does at once as long as little is under way.
   void send(size_t connection, std::string_view bytes);
+  // The same, but if the server has gone, leaves it to receive_or_close() to report that.
+  void send_unless_closed(size_t connection, std::string_view bytes);
   // The connections that have something to read, at least one. Valid until the next call.
   const std::vector<size_t>& wait();
   // The same, or none when nothing came for so long.
@@ -37,6 +39,8 @@ class Sockets {
   // Opens a closed connection again, and sends `greeting` once it is established. Does not block,
   // so a connection that the server's listen queue has dropped delays no other connection.
   void reconnect(size_t connection, const std::string& endpoint, std::string_view greeting);
+  // Opens a closed connection again, and waits until it is established.
+  void reconnect(size_t connection, const std::string& endpoint);
 
  private:
   static constexpr size_t kInputBytes = size_t{256} << 10;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <iterator>
 #include <numeric>
 
@@ -37,11 +36,6 @@ bool wait_until(WatchTarget& target, const IsDone& is_done, const Progress& prog
 }
 
 }  // namespace
-
-void announce(std::string_view what) {
-  fmt::print("{}\n", what);
-  std::fflush(stdout);
-}
 
 std::unique_ptr<WatchTarget> connect(const WatchLoadOptions& options, WatchListener& listener) {
   return options.etcd ? connect_etcd(options.target, listener)

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "benchmarks/load/announce.h"
 #include "benchmarks/load/latency_histogram.h"
 #include "benchmarks/load/watch_load_check.h"
 #include "benchmarks/load/watch_load_target.h"
@@ -37,8 +38,6 @@ struct WatchLoadOptions {
   uint64_t seed = 1;
 };
 
-// Prints a line for the scenario that runs the generator.
-void announce(std::string_view what);
 std::unique_ptr<WatchTarget> connect(const WatchLoadOptions& options, WatchListener& listener);
 
 class WatchLoad : private WatchListener {

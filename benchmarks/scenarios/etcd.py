@@ -23,16 +23,21 @@ class Member:
         self.port = harness.free_port()
         self.client_url = f"http://127.0.0.1:{self.port}"
         self.peer_url = f"http://127.0.0.1:{harness.free_port()}"
+        self.tls_port = harness.free_port()
         self.process = None
 
     @property
     def endpoint(self):
         return f"127.0.0.1:{self.port}"
 
-    def launch(self, members, log):
+    def launch(self, members, log, arguments, tls):
+        urls = self.client_url
+        if tls is not None:
+            urls += f",https://127.0.0.1:{self.tls_port}"
+            arguments = [*arguments, "--cert-file", tls.cert, "--key-file", tls.key]
         self.process = subprocess.Popen(
-            [ETCD_PROGRAM, "--name", self.name, "--data-dir", str(self.folder)]
-            + ["--listen-client-urls", self.client_url, "--advertise-client-urls", self.client_url]
+            [ETCD_PROGRAM, "--name", self.name, "--data-dir", str(self.folder), *arguments]
+            + ["--listen-client-urls", urls, "--advertise-client-urls", self.client_url]
             + ["--listen-peer-urls", self.peer_url, "--initial-cluster-state", "new"]
             + ["--initial-advertise-peer-urls", self.peer_url, "--initial-cluster"]
             + [",".join(f"{member.name}={member.peer_url}" for member in members)],
@@ -53,9 +58,11 @@ class Member:
 
 
 class Etcd:
-    """Three members, by default; use as a context."""
+    """Three members, by default; use as a context. With a certificate and its key in `tls`, each
+    member also serves clients on its `tls_port`."""
 
-    def __init__(self, size=3):
+    def __init__(self, size=3, arguments=(), tls=None):
+        self.arguments, self.tls = arguments, tls
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="etcd-", dir=common.folder()))
         self.nodes = [Member(number, self.folder) for number in range(1, size + 1)]
 
@@ -63,7 +70,7 @@ class Etcd:
         try:
             with open(self.folder / "log", "ab") as log:
                 for node in self.nodes:
-                    node.launch(self.nodes, log)
+                    node.launch(self.nodes, log, self.arguments, self.tls)
             self.wait_leader()
         except BaseException:
             self.close()

@@ -1,4 +1,4 @@
-"""Runs watch_load, the load generator of the scenarios `watch` and `resume`."""
+"""Runs watch_load or etcd_load, the load generators that announce their phases."""
 
 import contextlib
 import pathlib
@@ -12,10 +12,11 @@ GENERATOR_SECONDS_MAX = 300
 
 
 class Generator:
-    """A process of watch_load on one server."""
+    """A process of a generator. The `kind` "etcd" makes watch_load speak etcd's API."""
 
     def __init__(self, program: pathlib.Path, kind: str, port: int, *arguments: object) -> None:
         command = [str(program), "--endpoint", f"127.0.0.1:{port}", *map(str, arguments)]
+        self.name = program.name
         self.process = subprocess.Popen(
             command + (["--etcd"] if kind == "etcd" else []),
             stdin=subprocess.PIPE,
@@ -43,7 +44,7 @@ class Generator:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self.process.wait(5)
             self.process.kill()
-            raise RuntimeError(f"watch_load: {text}{self.errors.read()}")
+            raise RuntimeError(f"{self.name}: {text}{self.errors.read()}")
         return text
 
     def end(self) -> None:

@@ -12,6 +12,9 @@ if(TARGET kvorum AND NOT KVORUM_SANITIZE)
     kvorum_process_test(benchmarks.cache SCRIPT cache_test.py SECONDS 12 LOAD 2
       IMPORTS benchmarks/scenarios
       LABELS long ENVIRONMENT KVORUM_CACHE_LOAD=${CMAKE_BINARY_DIR}/benchmarks/cache_load)
+    kvorum_process_test(benchmarks.etcd_api SCRIPT etcd_api_test.py SECONDS 12 LOAD 2
+      IMPORTS benchmarks/scenarios
+      LABELS long ENVIRONMENT KVORUM_ETCD_LOAD=${CMAKE_BINARY_DIR}/benchmarks/etcd_load)
     kvorum_process_test(benchmarks.resume SCRIPT ../../benchmarks/scenarios/resume
       ARGUMENTS --kvorum ${CMAKE_BINARY_DIR}/kvorum --load ${CMAKE_BINARY_DIR}/benchmarks/watch_load
         --out ${CMAKE_CURRENT_BINARY_DIR}/resume --rounds 1 --watchers 200 --away 0.5 --without-etcd
