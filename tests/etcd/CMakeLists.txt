@@ -43,3 +43,12 @@ kvorum_process_test(etcd.import_faults SCRIPT import_test.py ARGUMENTS Faults SE
 kvorum_process_test(etcd.kubernetes_move SCRIPT kubernetes_move_test.py SECONDS 60 LOAD 2
   LABELS etcd import release)
 kvorum_process_test(etcd.sizes SCRIPT sizes_test.py SECONDS 15 LABELS etcd long)
+kvorum_process_test(etcd.apisix SCRIPT apisix_test.py SECONDS 3 LABELS etcd)
+kvorum_process_test(etcd.apisix_control SCRIPT apisix_test.py ARGUMENTS --server etcd SECONDS 5
+  LABELS etcd)
+foreach(script libraries_test.py patroni_test.py services_test.py)
+  string(REPLACE _test.py "" name ${script})
+  kvorum_process_test(etcd.${name} SCRIPT ${script} SECONDS 200 LABELS etcd release)
+  kvorum_process_test(etcd.${name}_control SCRIPT ${script} ARGUMENTS --server etcd SECONDS 200
+    LABELS etcd release)
+endforeach()
