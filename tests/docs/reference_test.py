@@ -98,7 +98,7 @@ def unknown_options(text):
     known = set(options())
     if "values.yaml" in text:
         values = yaml.safe_load((ROOT / "tools/packaging/helm/values.yaml").read_text())
-        known |= {f"tls.{name}" for name in values["tls"]}
+        known |= {f"{part}.{name}" for part in ("etcd", "tls") for name in values[part]}
     return set(named) - known - set(CONSULS_NAMES.split())
 
 
