@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Logins, permissions and TLS on the etcd port."""
 
+import concurrent.futures
 import random
 import shutil
 import signal
@@ -113,6 +114,49 @@ class Tokens(UserCase):
                     self.assertEqual(client.put(b"k", lease=client.grant(60).ID).prev_kv.key, b"")
                     self.assert_fails(DENIED, client.put, b"other")
             cluster.wait_equal()
+
+    def test_a_member_that_lags_takes_no_write_with_a_revoked_token(self):
+        with servers.Cluster(3) as cluster:
+            leader, follower = cluster.wait_leader(), cluster.follower()
+            leader.call("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
+            client = self.enterContext(servers.connect(follower))
+            client.log_in("app", "pw")
+            for value in (b"first", b"allowed"):
+                client.put(b"k", value)
+                client.range(b"k")
+            cluster.one_way(leader, follower)
+            leader.call("ACL", "SETUSER", "app", "resetpass", ">new")
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                late = pool.submit(client.outcome, "Put", key=b"k", value=b"revoked")
+                concurrent.futures.wait([late], timeout=0.2)
+                cluster.heal()
+                self.assertIsInstance(late.result(), etcd.Failure)
+            with servers.connect(leader) as other:
+                self.assertEqual(other.contents(), {b"k": b"allowed"})
+
+    def test_a_right_guess_waits_like_a_wrong_one_but_known_connections_do_not(self):
+        self.start("--server.max_clients", "200")
+        known, other = self.user("app", "~*"), self.user("other", "~*")
+        guesser = self.enterContext(servers.connect(self.server))
+        for number in range(400):
+            guesser.outcome("Authenticate", timeout=0.005, name="app", password=str(number))
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            for number in range(8):
+                pool.submit(guesser.outcome, "Authenticate", name="app", password=f"-{number}")
+            guesser.outcome("Authenticate", timeout=0.1, name="app", password="wrong")
+            right = guesser.outcome("Authenticate", timeout=0.1, name="app", password="pw")
+            self.assertEqual(right.code, etcd.DEADLINE_EXCEEDED)
+            known.put(b"k")
+            with servers.connect(self.server, metadata=other.metadata) as newcomer:
+                newcomer.put(b"k")
+            self.assertLess(len(self.redis.call("CLIENT", "LIST").splitlines()), 100)
+            guesser.close()
+
+    def test_any_passwords_of_an_open_user_take_few_clients(self):
+        self.start("--server.max_clients", "100")
+        for number in range(150):
+            self.etcd.log_in("default", str(number))
+            self.etcd.range(b"k")
 
 
 class Permissions(UserCase):

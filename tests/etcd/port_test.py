@@ -90,6 +90,19 @@ class Access(Case):
         self.assert_fails(DENIED, self.etcd.range, b"k")
         self.assert_fails(DENIED, self.etcd.put, b"k")
 
+    def test_a_node_that_only_has_a_unix_socket_needs_a_password(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        port = harness.free_port()
+        flags = ["--port", "0", "--unixsocket", f"{folder}/socket", "--etcd.port", str(port)]
+        node = subprocess.Popen([harness.binary(), "--data-dir", f"{folder}/data", *flags])
+        self.addCleanup(node.wait)
+        self.addCleanup(node.kill)
+        with etcd.Client(port) as client:
+            harness.wait_for_value(
+                lambda: client.outcome("Put", key=b"k").code, etcd.PERMISSION_DENIED
+            )
+            self.assertIn("Unix socket", client.outcome("Range", key=b"k").text)
+
     def test_protected_mode_refuses_other_machines(self):
         if "KVORUM_OWN_NETWORK" not in os.environ:
             harness.skip("can't create a network namespace")

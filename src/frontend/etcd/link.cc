@@ -28,9 +28,12 @@ grpc::Status status_of(const client::Error& error) {
     case ErrorKind::kDenied:
       return status_of(Fault::kDenied);
     case ErrorKind::kProtectedMode:
+      if (message.find("Unix socket") != std::string_view::npos) {
+        return with_own_text(Code::kPermissionDenied, message);
+      }
       return {Code::kPermissionDenied,
-              "kvorum: this node does not admit clients from this address without a login; to "
-              "serve them, set server.protected_mode to no, and open server.port"};
+              "kvorum: this node does not admit clients from other machines while the user default "
+              "needs no password; require a login, or set server.protected_mode to no"};
     case ErrorKind::kOutOfSpace:
       return status_of(Fault::kNoSpace);
     case ErrorKind::kTooManyClients:

@@ -9,8 +9,10 @@ namespace kvorum::etcd {
 
 namespace {
 
-// Of one host. Each takes a client of the node until its token is checked.
-constexpr size_t kDoubtfulLoginsMax = 128;
+// Of one host. Each login takes clients of the node, also while its token waits to be checked.
+constexpr size_t kWaitingLoginsMax = 512;
+constexpr size_t kWaitingLoginsOfUserMax = 128;
+constexpr size_t kIdleLoginsMax = 32;
 
 std::string_view address_of(const net::Endpoints& from) {
   return std::string_view(from.peer).substr(0, from.peer.rfind(':'));
@@ -59,25 +61,73 @@ Checked<std::shared_ptr<Login>> Logins::of(const grpc::Call& call) {
   return with_certificate(from, from.certified_users);
 }
 
+// While somebody guesses at a host, the node delays its logins, whether they are right or wrong. A
+// known token must not be quicker then, except on the connections that have already used it.
 Checked<std::shared_ptr<Login>> Logins::with_token(const net::Endpoints& from,
                                                    std::string_view token) {
-  auto& logins = host_of(from).by_token;
-  auto found = logins.find(token);
-  if (found == logins.end()) {
-    std::optional<std::string> user = user_of_token(token);
-    if (!user) return tl::unexpected(Fault::kInvalidToken);
-    size_t doubtful = 0;
-    std::erase_if(logins, [&doubtful](const auto& each) {
-      if (!each.second->is_doubtful()) return false;
-      doubtful += each.second.use_count() > 1 ? 1 : 0;
-      return each.second.use_count() == 1;
-    });
-    if (doubtful >= kDoubtfulLoginsMax) return tl::unexpected(Fault::kTooManyRequests);
-    Client client{without_port(from), *std::move(user), std::string(token)};
-    found = logins.emplace(token, std::make_shared<Login>(backend_, std::move(client))).first;
+  Host& host = host_of(from);
+  const auto found = host.by_token.find(token);
+  if (found == host.by_token.end()) {
+    Checked<std::shared_ptr<Login>> login = create(host, from, token);
+    if (login) host.by_token.emplace(token, *login).first->second->peers_.emplace(from.peer, true);
+    return login;
   }
-  found->second->is_used_ = true;
-  return found->second;
+  const std::shared_ptr<Login> shared = found->second;
+  shared->is_used_ = true;
+  if (const auto peer = shared->peers_.find(from.peer); peer != shared->peers_.end()) {
+    peer->second = true;
+    return shared;
+  }
+  const auto trial = host.on_trial.find({from.peer, std::string(token)});
+  const bool has_passed = trial != host.on_trial.end() && !trial->second->is_doubtful();
+  const auto is_guess = [](const auto& each) { return each.second->is_doubtful(); };
+  if (has_passed || shared->is_doubtful() || std::ranges::none_of(host.by_token, is_guess)) {
+    shared->peers_.emplace(from.peer, true);
+    return shared;
+  }
+  if (trial != host.on_trial.end()) return trial->second;
+  Checked<std::shared_ptr<Login>> login = create(host, from, token);
+  if (login) host.on_trial.emplace(std::pair(from.peer, token), *login);
+  return login;
+}
+
+Checked<std::shared_ptr<Login>> Logins::create(Host& host, const net::Endpoints& from,
+                                               std::string_view token) {
+  std::optional<std::string> user = user_of_token(token);
+  if (!user) return tl::unexpected(Fault::kInvalidToken);
+  drop_idle(host);
+  size_t waiting = 0;
+  size_t of_user = 0;
+  const auto count = [&](const auto& each) {
+    if (each.second.use_count() == 1 || !each.second->is_doubtful()) return;
+    ++waiting;
+    if (each.second->client_.user == *user) ++of_user;
+  };
+  std::ranges::for_each(host.by_token, count);
+  std::ranges::for_each(host.on_trial, count);
+  if (waiting >= kWaitingLoginsMax || of_user >= kWaitingLoginsOfUserMax) {
+    return tl::unexpected(Fault::kTooManyRequests);
+  }
+  return std::make_shared<Login>(backend_,
+                                 Client{without_port(from), *std::move(user), std::string(token)});
+}
+
+// One wrong token stays as the sign that somebody guesses.
+void Logins::drop_idle(Host& host) {
+  std::erase_if(host.on_trial, [&host](const auto& each) {
+    const auto& [peer, token] = each.first;
+    const auto shared = host.by_token.find(token);
+    if (shared != host.by_token.end() && !each.second->is_doubtful()) {
+      shared->second->peers_.emplace(peer, true);
+    }
+    return each.second.use_count() == 1;
+  });
+  size_t wrong = 0;
+  size_t right = 0;
+  std::erase_if(host.by_token, [&](const auto& each) {
+    if (each.second.use_count() > 1) return false;
+    return each.second->is_doubtful() ? ++wrong > 1 : ++right > kIdleLoginsMax;
+  });
 }
 
 std::shared_ptr<Login> Logins::anonymous(const net::Endpoints& from) {
@@ -100,11 +150,17 @@ void Logins::sweep() {
     return !std::exchange(each.second->is_used_, false) && each.second.use_count() == 1;
   };
   for (auto& [address, host] : hosts_) {
+    drop_idle(host);
     std::erase_if(host.by_token, is_idle);
+    for (auto& [token, login] : host.by_token) {
+      std::erase_if(login->peers_, [](const auto& peer) { return !peer.second; });
+      for (auto& [peer, is_used] : login->peers_) is_used = false;
+    }
     std::erase_if(host.by_certificate, is_idle);
   }
   std::erase_if(hosts_, [](const auto& each) {
-    return each.second.by_token.empty() && each.second.by_certificate.empty();
+    const Host& host = each.second;
+    return host.by_token.empty() && host.on_trial.empty() && host.by_certificate.empty();
   });
 }
 

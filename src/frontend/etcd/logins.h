@@ -7,6 +7,8 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "etcd/errors.h"
 #include "frontend/etcd/backend.h"
@@ -34,6 +36,8 @@ class Login {
   const uint64_t access_version_ = backend_.access_version();
   std::array<std::unique_ptr<Link>, static_cast<size_t>(Lane::kLongReads) + 1> links_;
   bool is_used_ = true;  // since the last sweep
+  // The connections that may use its token without a check, and whether they have since that sweep.
+  std::map<std::string, bool, std::less<>> peers_;
 };
 
 class Logins {
@@ -50,10 +54,15 @@ class Logins {
  private:
   struct Host {
     std::map<std::string, std::shared_ptr<Login>, std::less<>> by_token;
+    // By peer and token: logins that only check a known token for another connection.
+    std::map<std::pair<std::string, std::string>, std::shared_ptr<Login>> on_trial;
     std::map<std::vector<std::string>, std::shared_ptr<Login>> by_certificate;  // or without one
   };
 
   Host& host_of(const net::Endpoints& from);
+  Checked<std::shared_ptr<Login>> create(Host& host, const net::Endpoints& from,
+                                         std::string_view token);
+  static void drop_idle(Host& host);
   std::shared_ptr<Login> with_certificate(const net::Endpoints& from,
                                           const std::vector<std::string>& users);
 

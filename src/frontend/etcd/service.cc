@@ -45,8 +45,9 @@ Checked<std::shared_ptr<Login>> Service::login_for(const grpc::Call& call, std::
   if (requires_leader(call) && !context_.backend.has_leader()) {
     return tl::unexpected(Fault::kNoLeader);
   }
-  const bool needs_login = name != "Authenticate" && name != "AuthStatus" && name != "MemberList";
-  return needs_login ? context_.logins.of(call) : context_.logins.anonymous(call.endpoints());
+  Logins& logins = context_.logins;
+  if (name == "Authenticate" || name == "AuthStatus") return logins.anonymous(call.endpoints());
+  return logins.of(call);
 }
 
 void Service::tick() {

@@ -206,8 +206,8 @@ void UnaryCall::member_list(std::string_view request) {
   const Checked<MemberListRequest> list = accept<MemberListRequest>(request);
   if (!list) return;
   const std::string own = context_.backend.announcement().value_or(Announcement()).encode();
-  const auto done = [this, own](const Reply& reply) {
-    if (!lacks_permission(reply)) return respond(reply, true);
+  const auto done = [this, own, is_linearizable = list->linearizable](const Reply& reply) {
+    if (is_linearizable || !lacks_permission(reply)) return respond(reply, true);
     query_ = context_.slices->ask(kMembers, own, [this](const Reply& all) { respond(all, true); });
   };
   query_ = login_->link(list->linearizable ? Lane::kLinearizableReads : Lane::kLocalReads)

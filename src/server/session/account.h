@@ -27,6 +27,8 @@ struct LoginState {
   bool certificate_pending = false;  // its certificate may still log it in
   std::unique_ptr<RecentLogin> recent;
   std::string password_hash;  // only for has_lapsed_login(); empty if it gave no password
+  // For a link of the etcd port, an encoded acl::Caller. Its login must be right for each write.
+  std::string standing_caller;
   // FETCHALL leaves out what the user may not read. So a copy that a watch continues is outdated
   // once the user may read more or less.
   enum class Listing : uint8_t { kNone, kCurrent, kOutdated };

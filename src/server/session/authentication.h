@@ -51,7 +51,8 @@ inline bool has_lapsed_login(const Session& session) {
 inline std::string_view caller_of(const Session& session) {
   if (session.port->login != PortPolicy::Login::kUsers) return command::acl::kNodeAsCaller;
   if (session.login.recent != nullptr) return session.login.recent->caller;
-  return session.login.authenticated ? session.account->caller : session.account->open_caller;
+  if (!session.login.authenticated) return session.account->open_caller;
+  return session.port->relays_etcd ? session.login.standing_caller : session.account->caller;
 }
 
 // Whether a connection may be shown a qualified key: that it exists, that it changes, and what it

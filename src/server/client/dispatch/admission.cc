@@ -100,7 +100,9 @@ std::optional<Verdict> Admission::before_login(Session& session, const Call& cal
     own.login.reset();
     return std::nullopt;
   }
-  if (now - own.login->since >= (session.input.ended ? kEndedLoginWaitMax : kLoginWaitMax)) {
+  const bool is_abandoned = session.input.ended && session.port->relays_etcd;
+  if (is_abandoned ||
+      now - own.login->since >= (session.input.ended ? kEndedLoginWaitMax : kLoginWaitMax)) {
     return answers_.refuse(
         session, call,
         "TRYAGAIN too many failed logins from this address; check the passwords of its clients");

@@ -20,9 +20,10 @@ constexpr std::string_view kOnlyUnixSocket =
 // The socket's permissions are the only protection.
 bool bypasses_unix_socket(const Session& session, const Config& config) {
   const PortPolicy& port = *session.port;
-  return (port.relays_http || (port.relays_etcd && !port.of_node)) && config.server.port == 0 &&
-         config.tls.port == 0 && !config.server.unix_socket.empty() &&
-         !is_unix_socket(session.info.address);
+  const bool is_over_tcp = (port.relays_etcd && !port.of_node) ||
+                           (port.relays_http && !is_unix_socket(session.info.address));
+  return is_over_tcp && config.server.port == 0 && config.tls.port == 0 &&
+         !config.server.unix_socket.empty();
 }
 
 }  // namespace

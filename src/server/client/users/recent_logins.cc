@@ -17,6 +17,7 @@ void RecentLogins::follow(uint64_t shared_version) {
 
 void RecentLogins::note(Session& session, const command::acl::Caller& caller) {
   const replica::NodeState& state = node_.state;
+  if (session.port->relays_etcd) session.login.standing_caller = caller.encode();
   if (lease_covers_view(state, node_.clock) && state.shared_version.load() == shared_version_) {
     return session.login.recent.reset();
   }
