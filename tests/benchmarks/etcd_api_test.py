@@ -43,6 +43,7 @@ class Generator(servers.TestCase):
         with servers.cluster(self.kind, 1) as cluster, servers.connect(cluster.nodes[0]) as client:
             servers.wait_serving(*cluster.nodes)
             self.check_replies(cluster.nodes[0], client)
+            self.check_replies(cluster.nodes[0], client, "--json")
 
 
 class Report(unittest.TestCase):
