@@ -24,6 +24,9 @@ class Http1Session final : public HttpSession {
   size_t receive(std::string_view input);
   // False while the window is closed, and from the end of a request to the end of its response.
   bool takes_input() const;
+  bool is_responding() const { return response_.has_value(); }
+  // Whether a body is incomplete that has neither a length nor chunks.
+  bool ends_body_by_closing() const { return response_ && !response_->body_bytes && !is_chunked(); }
   // Of a head that is incomplete or has been parsed.
   size_t held_bytes() const { return head_bytes_; }
 

@@ -1,5 +1,7 @@
 #include "grpc/server_connection.h"
 
+#include <sys/socket.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -21,7 +23,8 @@ constexpr std::chrono::seconds kReviewPeriod{1};
 constexpr std::chrono::seconds kStalledTime{2};
 // HTTP/1 has no pings, so a client that neither reads nor can be read from is given up.
 constexpr std::chrono::seconds kHttp1StalledTime{75};
-// An HTTP/1 client that only ends its side of the connection still gets a reply that comes so soon.
+// A client that has ended its side of an HTTP/1 connection may be gone, so a reply may pause no
+// longer.
 constexpr std::chrono::seconds kHalfClosedTime{1};
 
 // Up to here, pipelined requests are read ahead, so that the end of the connection is noticed.
@@ -157,10 +160,13 @@ void ServerConnection::flush() {
     count_session();
     if (has_more) {
       socket_->want_drained();
+    } else if (http_->is_over() && http1_ && http1_->ends_body_by_closing()) {
+      close();
     } else if (http_->is_over()) {
       linger();
     }
-    if (withholds_input_ && (http1_->takes_input() || phase_ == Phase::kLingering)) {
+    if (withholds_input_ && !is_closed() &&
+        (http1_->takes_input() || phase_ == Phase::kLingering)) {
       withholds_input_ = false;
       socket_->resume_reading();
       socket_->process_again();
@@ -183,6 +189,8 @@ void ServerConnection::tick() {
   const Monotonic now = server_.now();
   if (phase_ == Phase::kClosed) return;
   if (phase_ == Phase::kLingering) {
+    // The end of an HTTP/1 response may be among these bytes.
+    if (http1_ && socket_->output_bytes() > 0 && !is_http1_overdue()) since_ = now;
     if (now - since_ > kLastBytesTime) close();
     return;
   }
@@ -200,7 +208,10 @@ void ServerConnection::tick() {
 
 bool ServerConnection::is_http1_overdue() const {
   const auto silence = server_.now() - socket_->active_at();
-  if (socket_->output_bytes() == 0 && input_ended_) return silence > kHalfClosedTime;
+  if (socket_->output_bytes() == 0 && input_ended_) {
+    const bool awaits_reply = !calls_.empty() && !http1_->is_responding();
+    return silence > (awaits_reply ? kHttp1StalledTime : kHalfClosedTime);
+  }
   return (socket_->output_bytes() > 0 || socket_->reading_paused()) && silence > kHttp1StalledTime;
 }
 
@@ -293,6 +304,11 @@ void ServerConnection::close() {
   phase_ = Phase::kClosed;
   --server_.open_;
   drop_calls();
+  // An orderly end would say that the body is complete.
+  if (http1_ && http1_->ends_body_by_closing()) {
+    const ::linger reset{.l_onoff = 1, .l_linger = 0};
+    setsockopt(socket_->fd(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  }
   socket_->close_now();
 }
 

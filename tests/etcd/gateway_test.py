@@ -188,6 +188,8 @@ class Json(Case):
         nested = b'{"success":[{"request_txn":' * 100_000
         for words, body in [
             ("not valid JSON at byte 4", b"{} {}"),
+            ("not valid JSON at byte 3", b"{}\0more"),
+            ("key must be a string in base64", b'{"compare":[{"key":"YWJjZ==="}]}'),
             ("not valid JSON", b'{"x":' + b"[" * MIB),
             ("the request must be an object", b"[]"),
             ("success must be a list", b'{"success":{}}'),

@@ -63,6 +63,16 @@ TEST(PlainHttp, GivesUpOnSlowBodiesAndReadersButNotOnQuietStreams) {
   EXPECT_TRUE(quiet.latest.ends_with("\r\n\r\n5\r\nfirst\r\n")) << quiet.latest;
 }
 
+TEST(PlainHttp, TheLastResponseOfAConnectionWaitsAsLongAsAnyOther) {
+  SteppedRig rig(plain_options());
+  Peer& peer = http1_peer(rig, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n");
+  peer.reads = false;
+  rig.pass(70s);
+  EXPECT_FALSE(peer.ended);
+  rig.pass(20s);
+  EXPECT_TRUE(peer.ended);
+}
+
 TEST(PlainHttp, TheHeadOfALaterRequestHasItsOwnTime) {
   SteppedRig rig(plain_options());
   Peer& peer = http1_peer(rig, "GET / HTTP/1.1\r\n\r\n");

@@ -43,7 +43,7 @@ bool is_camel_case_of(std::string_view given, std::string_view name) {
 
 // Either alphabet of RFC 4648, with or without padding and line breaks.
 std::optional<std::string> bytes_in(std::string& text) {
-  if (text.size() % 4 == 0) {
+  if (text.size() % 4 == 0 && !text.ends_with("===")) {
     if (std::optional<std::string> bytes = net::decode_base64(text)) return bytes;
   }
   std::erase_if(text, [](char c) { return c == '\r' || c == '\n'; });
@@ -263,6 +263,12 @@ bool RequestWriter::refuse(std::string_view reason) {
 tl::expected<std::string, grpc::Status> to_protobuf(std::string_view json,
                                                     const schema::Message& message) {
   if (is_blank_json(json)) return std::string();
+  // The parser would take it for the end.
+  if (const size_t nul = json.find('\0'); nul != std::string_view::npos) {
+    return tl::unexpected(
+        grpc::Status{grpc::Code::kInvalidArgument,
+                     fmt::format("kvorum: the request is not valid JSON at byte {}", nul + 1)});
+  }
   RequestWriter writer(message);
   if (!nlohmann::json::sax_parse(json, &writer)) return tl::unexpected(std::move(writer.status));
   return std::move(writer.out);
