@@ -208,6 +208,18 @@ class OneNode(EtcdCase):
         self.ours.compact(self.ours.put(b"k").header.revision, physical=True)
         self.assertLess(self.ours.status().dbSizeInUse, 100)
 
+    def test_narrowed_ranges_miss_no_key(self):
+        """The importer narrows a range to the keys that begin like those of its first page."""
+        stems = [b"a\xff\xff", b"a\xff", b"a", b"b", b"b\0", b"\xff", b"\xff\xff" * 100]
+        ends = [b"", b"\0", b"\xff", *(b"%c" % number for number in range(100, 200))]
+        put_all(self.etcd, {stem + end: b"" for stem in stems for end in ends})
+        for prefix in (b"", b"a"):
+            first = prefix + b"\0\xff"
+            put_all(self.etcd, {first + b"%03d" % number: b"" for number in range(600)})
+            self.start("--once", "--replace", source=f"{self.url}?prefix={prefix.decode()}").ends()
+            wanted = {key for key in self.etcd.contents() if key.startswith(prefix)}
+            self.assertEqual(self.ours.contents().keys(), wanted)
+
     def test_a_snapshot_keeps_a_revision_whose_change_is_compacted(self):
         self.fill(10)
         self.etcd.compact(self.etcd.revision(), physical=True)

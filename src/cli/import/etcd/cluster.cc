@@ -12,7 +12,7 @@ namespace {
 // Field numbers in etcd's rpc.proto and kv.proto.
 enum HeaderTag : uint32_t { kHeaderClusterId = 1, kHeaderRevision = 3 };
 enum RangeTag : uint32_t { kRangeKey = 1, kRangeEnd, kRangeLimit, kRangeRevision, kCountOnly = 9 };
-enum RangeResponseTag : uint32_t { kRangeHeader = 1, kRangePairs, kRangeMore };
+enum RangeResponseTag : uint32_t { kRangeHeader = 1, kRangePairs, kRangeMore, kRangeCount };
 enum LeaseTag : uint32_t { kLeaseId = 1 };
 enum LeaseResponseTag : uint32_t { kLeaseLeft = 3, kLeaseGranted };
 enum LeasesResponseTag : uint32_t { kListedLeases = 2 };
@@ -24,6 +24,9 @@ enum EventTag : uint32_t { kEventPair = 2 };
 constexpr int64_t kFirstPageKeys = 64;
 constexpr int64_t kRangePageKeysMax = 4096;
 constexpr int64_t kRangePageBytes = 4 << 20;
+// Each byte of a stem costs a request, so only a long range is narrowed.
+constexpr int64_t kCountedPagesMax = 8;
+constexpr size_t kStemBytesMax = 128;
 
 // The first key after all keys with the prefix. For etcd, a zero byte means that there is no end.
 std::string end_of_prefix(std::string prefix) {
@@ -31,6 +34,11 @@ std::string end_of_prefix(std::string prefix) {
   if (prefix.empty()) return {'\0'};
   prefix.back() = static_cast<char>(prefix.back() + 1);
   return prefix;
+}
+
+std::string_view shared_beginning(Page page) {
+  const std::string_view first = page.front().key;
+  return {first.begin(), std::ranges::mismatch(first, page.back().key).in1};
 }
 
 Result<KeyValue> parse_event(std::string_view bytes) {
@@ -53,14 +61,11 @@ Result<std::vector<KeyValue>> parse_each(const std::vector<std::string_view>& me
 }  // namespace
 
 Cluster::Cluster(Client client, const std::string& prefix)
-    : client_(std::move(client)),
-      has_prefix_(!prefix.empty()),
-      begin_(has_prefix_ ? prefix : std::string(1, '\0')),
-      end_(end_of_prefix(prefix)) {}
+    : client_(std::move(client)), prefix_(prefix) {}
 
 Result<Head> Cluster::head() {
   std::string request;
-  grpc::MessageWriter(request).bytes(kRangeKey, begin_).flag(kCountOnly, true);
+  grpc::MessageWriter(request).bytes(kRangeKey, first_key()).flag(kCountOnly, true);
   const auto responses = client_.call("KV/Range", {request});
   if (!responses) return tl::unexpected(responses.error());
   const auto response = grpc::MessageView::parse(responses->front());
@@ -76,14 +81,19 @@ View& Cluster::at(int64_t revision) {
   return *this;
 }
 
+// For each page, etcd counts all keys up to the end of the range, so a fixed end would make a scan
+// quadratic. A range therefore ends with the keys that begin with `stem`. The stem grows to what
+// the keys of a page share, and shrinks again when it has no more keys.
 Status Cluster::scan(const VisitPage& visit) {
-  std::string next = begin_;
+  std::string next = first_key();
+  std::string stem = prefix_;
   int64_t limit = kFirstPageKeys;
   while (true) {
+    const std::string end = end_of_prefix(stem);
     std::string request;
     grpc::MessageWriter(request)
         .bytes(kRangeKey, next)
-        .bytes(kRangeEnd, end_)
+        .bytes(kRangeEnd, end)
         .number(kRangeLimit, limit)
         .number(kRangeRevision, revision_);
     const auto responses = client_.call("KV/Range", {request});
@@ -92,9 +102,18 @@ Status Cluster::scan(const VisitPage& visit) {
     if (!response) return tl::unexpected(response.error());
     const auto page = parse_each(response->repeated(kRangePairs), KeyValue::parse);
     if (!page) return tl::unexpected(page.error());
-    if (page->empty()) return ok();
-    if (Status status = visit(*page); !status || response->number(kRangeMore) == 0) return status;
+    if (Status status = page->empty() ? ok() : visit(*page); !status) return status;
+    if (page->empty() || response->number(kRangeMore) == 0) {
+      if (end == end_of_prefix(prefix_)) return ok();
+      next = end;
+      while (end_of_prefix(stem) == end) stem.pop_back();
+      continue;
+    }
     next = std::string(page->back().key) + '\0';
+    const std::string_view shared = shared_beginning(*page).substr(0, kStemBytesMax);
+    if (response->number(kRangeCount) > kCountedPagesMax * limit && shared.starts_with(stem)) {
+      stem = shared;
+    }
     // etcd limits only the number of keys, so we estimate their size from the previous page.
     limit = std::clamp<int64_t>(limit * kRangePageBytes / std::ssize(responses->front()), 1,
                                 std::min(2 * limit, kRangePageKeysMax));
@@ -135,8 +154,8 @@ Result<std::vector<Lease>> Cluster::leases(std::span<const int64_t> ids) {
 void Cluster::start_watch(int64_t first_revision) {
   std::string create;
   grpc::MessageWriter(create)
-      .bytes(kWatchKey, begin_)
-      .bytes(kWatchEnd, end_)
+      .bytes(kWatchKey, first_key())
+      .bytes(kWatchEnd, end_of_prefix(prefix_))
       .number(kWatchRevision, first_revision);
   std::string request;
   grpc::MessageWriter(request).nested(kWatchCreate, create);

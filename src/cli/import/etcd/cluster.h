@@ -16,7 +16,7 @@ class Cluster final : public View {
  public:
   Cluster(Client client, const std::string& prefix);
 
-  bool has_prefix() const { return has_prefix_; }
+  bool has_prefix() const { return !prefix_.empty(); }
   // Linearizable.
   Result<Head> head();
 
@@ -35,10 +35,10 @@ class Cluster final : public View {
   Result<std::vector<KeyValue>> changes(cli::Deadline deadline);
 
  private:
+  std::string first_key() const { return has_prefix() ? prefix_ : std::string(1, '\0'); }
+
   Client client_;
-  bool has_prefix_;
-  std::string begin_;
-  std::string end_;
+  std::string prefix_;
   int64_t revision_ = 0;
   std::string watch_response_;
 };
