@@ -116,6 +116,7 @@ std::string ImportReply::encode() const {
   writer.u8(is_clearing ? 1 : 0);
   writer.varint(keys);
   append_signed(out, {revision});
+  writer.varint(generation);
   writer.string(position);
   for (const uint64_t index : differences) writer.varint(index);
   return out;
@@ -123,7 +124,7 @@ std::string ImportReply::encode() const {
 
 std::optional<ImportReply> ImportReply::decode(std::string_view bytes) {
   ByteReader reader(bytes);
-  ImportReply reply{reader.u8() != 0, reader.varint(), read_signed(reader),
+  ImportReply reply{reader.u8() != 0, reader.varint(), read_signed(reader), reader.varint(),
                     std::string(reader.string())};
   while (!reader.rest().empty()) reply.differences.push_back(reader.varint());
   if (!reader.ok()) return std::nullopt;

@@ -34,6 +34,8 @@ struct ImportedLease {
 //   step = kind owner sequence revision text:string (key* | lease*)      numbers are varints
 struct ImportStep {
   enum class Kind : uint8_t {
+    // The `sequence` of these two is one above the generation in a reply, so that a late one does
+    // nothing. With 0, they only ask for that reply.
     kBegin,    // begins an import of the source `text`, or takes over an unfinished one
     kReplace,  // begins one, and discards all keys and any other import
     kCompare,  // changes nothing
@@ -60,11 +62,12 @@ struct ImportStep {
   std::vector<ImportedLease> leases() const;
 };
 
-//   reply = is_clearing keys revision position:string difference*
+//   reply = is_clearing keys revision generation position:string difference*
 struct ImportReply {
   bool is_clearing = false;  // until that ends, only kCompare without keys is accepted
   uint64_t keys = 0;
   int64_t revision = 0;
+  uint64_t generation = 0;
   std::string position = {};
   std::vector<uint64_t> differences = {};  // indexes of the compared keys
 

@@ -67,6 +67,10 @@ void AuditRecorder::etcd_key_changed(EventId id, const EventKind& kind, std::str
   add_change(AuditRecord::Type::kEtcdKey, id, kind, key, key);
 }
 
+void AuditRecorder::etcd_keys_cleared(uint64_t revision) {
+  if (!prefixes_.empty()) add({{}, AuditRecord::Type::kEtcdKey, "flushdb", {revision, 0}, {}});
+}
+
 void AuditRecorder::add_change(AuditRecord::Type type, EventId id, const EventKind& kind,
                                std::string_view target, std::string_view name) {
   const auto is = [&kind](const EventKind& other) { return kind.number == other.number; };

@@ -31,6 +31,7 @@ class AuditRecorder {
   void key_changed(EventId id, const EventKind& kind, std::string_view key);
   // `id` has the revision of the MVCC database.
   void etcd_key_changed(EventId id, const EventKind& kind, std::string_view key);
+  void etcd_keys_cleared(uint64_t revision);
   // Stands for the events of all its keys, which begin at `first`.
   void database_changed(EventId first, std::string_view event, uint32_t database);
   void user_changed(std::string_view event, std::string_view name, std::string rules = {});

@@ -93,6 +93,7 @@ Result<AppliedState> begin_new_history(const StoreOptions& options,
                                        std::span<const ElementRow> rows) {
   auto connection = open_engine(options, Presence::kMustExist);
   if (!connection) return tl::unexpected(connection.error());
+  if (!rows.empty() && !(*connection)->has_elements()) create_elements_table(**connection);
   {
     WtSession session(**connection);
     Status changed = change_state(session, options.folder, configuration, start, rows);

@@ -339,25 +339,44 @@ class Command(Case):
         self.assertRaisesRegex(harness.ReplyError, text, (client or self.redis).call, *command)
 
     def test_steps_take_effect_once_and_in_order(self):
-        self.send(REPLACE)
+        self.send(REPLACE, 1)
         self.send(KEYS, 1, key(b"a") + key(b"b") + key(b"b", version=0) + key(b"c", version=0))
         self.send(KEYS, 2, key(b"a", b"new", mod=9, version=3))
         self.send(KEYS, 1, key(b"a") + key(b"b"))
-        self.send(REPLACE)
+        self.send(REPLACE, 1)
         self.assert_refused("out of order", *step(KEYS, 4, key(b"d")))
         self.assert_refused("taken over", *step(KEYS, 3, key(b"d"), owner=2))
         self.assert_refused("newer than revision 8", *step(FINISH, 3, revision=8))
         self.assertEqual(self.send(COMPARE, items=key(b"a") + key(b"b"))[-2:], varints(0, 1))
         for _ in range(2):
             self.send(FINISH, 3, revision=20)
-        self.send(REPLACE)
+        self.send(REPLACE, 1)
         self.assert_refused("out of order", *step(KEYS, 4, key(b"d")))
         self.assert_refused("out of order", *step(COMPARE, items=key(b"a")))
         self.assertEqual(state_of(self.ours), {b"a": (b"new", 5, 9, 3, 0)})
         self.assert_history_begins_after(20)
 
+    def test_a_late_beginning_changes_nothing(self):
+        self.send(REPLACE, 1)
+        self.send(BEGIN, 2, owner=2)
+        self.send(KEYS, 1, key(b"a"), owner=2)
+        self.send(FINISH, 2, revision=20, owner=2)
+        self.assert_refused("taken over", *step(REPLACE, 1))
+        self.send(REPLACE, 0)
+        self.assertEqual(list(self.ours.contents()), [b"a"])
+        self.send(REPLACE, 3)
+        self.redis.call("RAFT", "IMPORT", "ABANDON")
+        self.assert_refused("abandoned", *step(REPLACE, 3))
+        self.ours.grant(600)
+        self.assert_refused("has leases", *step(BEGIN, 5))
+
+    def test_repeated_jumps_stay_with_the_clock(self):
+        revisions = self.redis.pipeline([["RAFT", "IMPORT", "JUMP"]] * 5)
+        self.assertEqual(revisions, sorted(set(revisions)))
+        self.assertLess(revisions[-1] - revisions[0], 10**8)
+
     def test_impossible_steps_are_refused(self):
-        self.send(BEGIN)
+        self.send(BEGIN, 1)
         keys = [key(b""), key(b"a")[:-1], key(b"a", create=0), key(b"a", create=8)]
         keys += [key(b"a", version=-1), key(b"a", mod=(1 << 62) + 1)]
         leases = [varints(0, 5, 5), varints(1, 5, 6), varints(1, 5, -1), varints(1, 10**10, 1)]
@@ -381,7 +400,7 @@ class Command(Case):
         self.assert_refused("script", "EVAL", "return redis.call('RAFT', 'IMPORT', 'JUMP')", 0)
         monitor = self.enterContext(self.node.client())
         monitor.call("MONITOR")
-        self.send(BEGIN)
+        self.send(BEGIN, 1)
         self.send(KEYS, 1, key(b"a"))
         self.redis.call("SELECT", 16)
         self.assertIn("SELECT", str(monitor.read()))
@@ -389,7 +408,7 @@ class Command(Case):
         self.assert_refused("unfinished", "GET", "a")
 
     def test_leases_end_only_after_the_import(self):
-        self.send(BEGIN)
+        self.send(BEGIN, 1)
         self.send(KEYS, 1, key(b"due", lease=1) + key(b"unknown", lease=-1) + key(b"held", lease=3))
         self.send(LEASES, 2, varints(1, 60, 0) + varints(3, 900, 800))
         self.redis.call("SET", "later", 1, "PX", 200)

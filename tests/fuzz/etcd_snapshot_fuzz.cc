@@ -28,8 +28,10 @@ void run(std::string_view file) {
     return ok();
   });
   CHECK(scanned && bytes <= file.size());
-  const auto ttls = snapshot->seconds_left(leases);
-  for (const int64_t seconds : ttls.value()) CHECK(seconds > 0 && seconds <= kLeaseSecondsMax);
+  const auto found = snapshot->leases(leases);
+  for (const Lease& lease : found.value()) {
+    CHECK(lease.seconds_left > 0 && lease.seconds_left <= kLeaseSecondsMax);
+  }
 }
 
 }  // namespace

@@ -108,6 +108,8 @@ std::string etcd_argument_text(std::string_view name, std::string_view argument)
 
 std::string and_etcd_state(storage::View& view) {
   const command::mvcc::State state = command::mvcc::State::read(view);
+  if (state.is_importing())
+    return fmt::format(", and {} etcd keys of an unfinished import", state.keys);
   if (!state.has_changes()) return {};
   return fmt::format(", and {} etcd keys at etcd revision {}", state.keys, state.revision);
 }

@@ -14,9 +14,13 @@ namespace {
 
 using etcd::ImportStep;
 
+constexpr std::string_view kTakenOver =
+    "another importer has taken over, or the import was abandoned";
+
 // The row of kImport. It outlives its import, so that a repeated step is still recognized.
-//   claim = owner:varint sequence:varint source:string position:string
+//   claim = generation:varint owner:varint sequence:varint source:string position:string
 struct ImportClaim {
+  uint64_t generation = 0;  // counts the changes of the owner
   uint64_t owner = 0;
   uint64_t sequence = 0;  // of the last step
   std::string source = {};
@@ -24,11 +28,13 @@ struct ImportClaim {
 
   static ImportClaim read(Body& body) {
     ByteReader row(body.find(kImport, {}).value_or(""));
-    return {row.varint(), row.varint(), std::string(row.string()), std::string(row.string())};
+    return {row.varint(), row.varint(), row.varint(), std::string(row.string()),
+            std::string(row.string())};
   }
   void store(Body& body) const {
     std::string row;
     ByteWriter writer(row);
+    writer.varint(generation);
     writer.varint(owner);
     writer.varint(sequence);
     writer.string(source);
@@ -46,8 +52,8 @@ class ImportStepRun {
   Result<etcd::ImportReply> run() {
     if (Status done = dispatch(); !done) return tl::unexpected(done.error());
     const State& state = importer_.state();
-    return etcd::ImportReply{state.is_clearing(), state.keys, state.revision, claim_.position,
-                             std::move(differences_)};
+    return etcd::ImportReply{state.is_clearing(), state.keys,      state.revision,
+                             claim_.generation,   claim_.position, std::move(differences_)};
   }
 
  private:
@@ -58,9 +64,10 @@ class ImportStepRun {
   Status dispatch() {
     const bool is_owner = step_.owner == claim_.owner;
     if (step_.kind == Kind::kBegin || step_.kind == Kind::kReplace) {
-      return is_owner ? ok() : begin();
+      if (is_owner || step_.sequence == 0) return ok();
+      return step_.sequence == claim_.generation + 1 ? begin() : fail("{}", kTakenOver);
     }
-    if (!is_owner) return fail("another importer has taken over, or the import was abandoned");
+    if (!is_owner) return fail("{}", kTakenOver);
     const bool compares = step_.kind == Kind::kCompare;
     if (compares ? step_.items.empty() : step_.sequence <= claim_.sequence) return ok();
     if (phase() != ImportPhase::kFilling || (!compares && step_.sequence != claim_.sequence + 1)) {
@@ -82,10 +89,22 @@ class ImportStepRun {
       return fail("the database of etcd's API is not empty; add --replace to delete its {} keys",
                   importer_.state().keys);
     }
+    if (!is_unfinished && !replaces && has_leases()) {
+      return fail("the database of etcd's API has leases; add --replace to delete them");
+    }
     if (replaces || !is_unfinished) clear();
-    claim_ = {step_.owner, 0, std::string(step_.text), claim_.position};
+    claim_ = {step_.sequence, step_.owner, 0, std::string(step_.text), claim_.position};
     claim_.store(importer_.body());
     return ok();
+  }
+
+  bool has_leases() {
+    bool found = false;
+    importer_.body().for_each(kLeases, {}, [&found](std::string_view, std::string_view) {
+      found = true;
+      return false;
+    });
+    return found;
   }
 
   void clear() {
@@ -141,14 +160,14 @@ class ImportStepRun {
 void abandon_import(Keyspace& keys, resp::ReplyWriter& reply) {
   Importer importer(keys);
   if (!importer.state().is_importing()) return reply.error("ERR no import is unfinished");
-  ImportClaim().store(importer.body());
+  ImportClaim{ImportClaim::read(importer.body()).generation + 1}.store(importer.body());
   importer.abandon();
   reply.ok();
 }
 
 void jump_revision(Keyspace& keys, resp::ReplyWriter& reply) {
   State state = State::read(keys.view());
-  state.jump(keys.now());
+  state.jump(keys.now(), /*is_newest=*/true);
   Body(keys, kBody).put(kState, {}, state.encode());
   keys.put_element(removal_row(), {});
   reply.integer(state.revision);

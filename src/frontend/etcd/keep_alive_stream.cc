@@ -17,7 +17,7 @@ class KeepAliveStream final : public Stream {
     const Checked<LeaseRequest> request = decode<LeaseRequest>(message);
     if (!request) return end(status_of(request.error()));
     std::string only_id;  // unknown fields would take room in the log
-    grpc::MessageWriter(only_id).number(1, request->id);
+    grpc::MessageWriter(only_id).number(schema::kLeaseId.tag("ID"), request->id);
     renewals_.push_back(
         login_->link(Lane::kWrites).ask(kKeepAlive, std::move(only_id), [this](const Reply& reply) {
           on_renewed(reply);

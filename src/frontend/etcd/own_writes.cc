@@ -45,7 +45,7 @@ void OwnWrites::compact_old_revisions() {
     const int64_t aged = reply ? Summary::decode(*reply).value().aged : 0;
     if (aged == 0) return;
     std::string request;
-    grpc::MessageWriter(request).number(1, aged);
+    grpc::MessageWriter(request).number(schema::kCompactRequest.tag("revision"), aged);
     query_ = link_->ask(kAutoCompact, std::move(request), [this](const Reply&) { query_.reset(); });
   });
 }

@@ -53,24 +53,29 @@ Result<std::string> begin_cluster(DataFolder& folder, const Config& config,
   const storage::StoreOptions options = store_options(folder, config);
   Result<command::mvcc::State> etcd = stored_etcd_state(options);
   if (!etcd) return tl::unexpected(etcd.error());
-  // Even without keys, and below the feature level: the old cluster may have gone on to have both.
+  // Even without keys, because the old cluster may have gone on to have some.
   etcd->jump(now);
   const std::string state_row = command::mvcc::row_of(command::mvcc::kState);
   const std::string encoded = etcd->encode();
   const std::string removal_row = command::mvcc::removal_row();
-  std::vector<storage::ElementRow> rows{{state_row, encoded}};
+  std::vector<storage::ElementRow> rows;
+  if (configuration.level.has_etcd()) rows.push_back({state_row, encoded});
   if (etcd->has_changes()) rows.push_back({removal_row, ""});
   const auto begun = storage::begin_new_history(options, configuration, *start, rows);
   if (!begun) return tl::unexpected(begun.error());
   folder.adopt_level(configuration.level);  // the caller saves the identity last
   if (Status s = begin_log(folder, config, begun->applied); !s) return tl::unexpected(s.error());
-  const std::string of_etcd = fmt::format(
-      "The {} etcd keys continue after etcd revision {}. Earlier revisions are compacted.\n",
-      etcd->keys, etcd->revision);
+  const std::string of_etcd = etcd->is_importing()
+                                  ? "An import of etcd's keys is unfinished. Repeat its command, "
+                                    "or send RAFT IMPORT ABANDON.\n"
+                                  : fmt::format(
+                                        "The {} etcd keys continue after etcd revision {}. Earlier "
+                                        "revisions are compacted.\n",
+                                        etcd->keys, etcd->revision);
   return fmt::format(
       "Event ids and fencing tokens continue after revision {}.\n"
       "Watches that go on from an id of the old cluster are told that its history is gone.\n{}",
-      start->revision, etcd->has_changes() ? of_etcd : "");
+      start->revision, etcd->has_changes() || etcd->is_importing() ? of_etcd : "");
 }
 
 }  // namespace kvorum::server

@@ -28,6 +28,9 @@ void note_import_purpose(Keyspace& keys, Meter::Purpose purpose) {
 }  // namespace
 
 void Importer::begin_clearing(ImportPhase phase) {
+  if (AuditRecorder* audit = body_.keys().audit(); audit != nullptr && state_.keys > 0) {
+    audit->etcd_keys_cleared(static_cast<uint64_t>(state_.revision));
+  }
   state_.import = phase;
   state_.keys = state_.bytes = 0;
   state_.drop_history();

@@ -58,13 +58,14 @@ void State::drop_history() {
 // Some clients keep only 14 digits of a revision, so this clock counts tenths of milliseconds. A
 // revision ahead of the clock could be used again by a later restore of an older backup, so the
 // fixed jump is only for one that is ahead already.
-void State::jump(UnixMillis now) {
+void State::jump(UnixMillis now, bool is_newest) {
   constexpr int64_t kJump = 1'000'000'000;
   constexpr int64_t kRevisionsPerMs = 10;
   constexpr UnixMillis kPlausibleTimeMax = storage::kFirstRevisionMax / 1000;
   const int64_t by_clock =
       now <= kPlausibleTimeMax ? static_cast<int64_t>(now) * kRevisionsPerMs : 0;
-  revision = by_clock > revision ? by_clock : revision + kJump;
+  const bool is_from_clock = is_newest && revision - by_clock < kJump;
+  revision = by_clock > revision ? by_clock : revision + (is_from_clock ? 1 : kJump);
   if (is_importing()) return drop_history();
   floor = revision;
   allow_removal(revision);

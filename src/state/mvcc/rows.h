@@ -92,8 +92,8 @@ struct State {
   // Compacts at the current revision, and leaves nothing to remove.
   void drop_history();
   // Goes beyond any revision that a client can have seen, in any cluster, and compacts there. The
-  // caller adds the removal_row() of compaction.h.
-  void jump(UnixMillis now);
+  // caller adds the removal_row() of compaction.h. `is_newest`: this cluster never had a later one.
+  void jump(UnixMillis now, bool is_newest = false);
 };
 
 // A change of a key. The changes of a key form a skip list, so that a read at an old revision takes

@@ -37,6 +37,7 @@ Status LiveSource::transfer(Target& target, Progress& progress, Report& report) 
   position_ = Position::parse(make_mirror(target, versioned_, progress, report)->position());
   while (true) {
     const std::unique_ptr<Mirror> mirror = make_mirror(target, versioned_, progress, report);
+    if (position_) mirror->set_origin(position_->text());
     Status status = position_ ? ok() : copy(*mirror);
     if (status) status = follow(*mirror, progress);
     cluster_.end_watch();

@@ -49,6 +49,10 @@ Status VersionedTarget::clear() {
 Status VersionedTarget::send(ImportStep step) {
   step.owner = owner_;
   if (step.kind >= ImportStep::Kind::kClear) step.sequence = ++sequence_;
+  if (step.kind < ImportStep::Kind::kCompare) {
+    if (Status asked = exchange(step); !asked) return asked;
+    step.sequence = reply_.generation + 1;
+  }
   Status status = exchange(step);
   is_claimed_ |= status.has_value();
   if (status && reply_.is_clearing) cli::report("deleting the keys that the target has");
