@@ -33,7 +33,7 @@ OTHER_PROGRAMS = {
     "cmake": "--build --install --preset --target",
     "curl": "--data-binary",
     "docker": "--volumes",
-    "etcdctl": "--rev",
+    "etcdctl": "--rev --user",
     "helm": "--reset-then-reuse-values --set --wait",
     "kube-apiserver": "--etcd-servers",
     "kubectl": "--from-file",
