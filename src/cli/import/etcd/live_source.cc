@@ -57,7 +57,7 @@ Status LiveSource::finish(Target& target, Progress& progress, Report& report) {
   const auto has_moved_on = [this] {
     return cluster_.head().map([this](Head head) { return head.revision > position_->revision; });
   };
-  const Status finished =
+  Status finished =
       has_moved_on()
           .and_then([&](bool moved) { return moved ? transfer(target, progress, report) : ok(); })
           .and_then([&] { return run_pass(&Mirror::finish, target, progress, report); });
