@@ -15,7 +15,7 @@ target_compile_definitions(sim_test PRIVATE SIM_SEEDS="${CMAKE_CURRENT_SOURCE_DI
 kvorum_costly_cases(sim_test)
 # Sanitizers would not help to find the deliberate bugs, and would take ten times as long.
 if(NOT KVORUM_SANITIZE)
-  kvorum_test(sim_bites_test SOURCES sim_bites_test.cc DEPENDS sim TIMEOUT 1500 LABELS long)
+  kvorum_test(sim_bites_test SOURCES sim_bites_test.cc DEPENDS sim TIMEOUT 1500 LABELS release)
   target_compile_definitions(sim_bites_test PRIVATE SIM_BITES="${CMAKE_CURRENT_SOURCE_DIR}/bites.txt"
     SIM_BITES_FOUND="${CMAKE_CURRENT_BINARY_DIR}/bites.txt")
 endif()
