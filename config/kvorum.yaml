@@ -393,6 +393,13 @@ etcd:
   # URL follows from etcd.bind and from the address that the member announces.
   #advertise_urls: []
 
+  # Whether the etcd port speaks only TLS, with tls.cert_file and tls.key_file.
+  #tls: false
+
+  # Whether every connection to the etcd port needs a certificate from tls.ca_file: no, optional or
+  # yes. Calls need one anyway if all Redis clients do.
+  #auth_clients: no
+
   # Maximum number of simultaneous connections to the etcd port.
   #max_connections: 10000
 
