@@ -22,7 +22,7 @@ constexpr size_t kUsualHeadersBytes = 384;
 constexpr size_t kCallOverheadBytes = 1024;
 // The size of a plain message is unknown, so a large one gets its window in such steps.
 constexpr size_t kPlainWindowBytes = size_t{256} << 10;
-// For the body of a plain request, unless its reply begins.
+// For the body of a plain request, unless its reply is under way.
 constexpr std::chrono::seconds kPlainBodyTime{75};
 
 }  // namespace
@@ -196,6 +196,10 @@ void ServerCall::hand_over(std::string_view message) {
 }
 
 void ServerCall::on_window_used() {
+  if (ended_ && is_plain_ && connection_.is_http2()) {  // the rest of the request is discarded
+    connection_.session().keep_window(*this, kPlainWindowBytes, 1);
+    return connection_.need_flush();
+  }
   if (ended_ || paused_) return;
   if (is_plain_) return keep_plain_window();
   const std::optional<Prefix> prefix = read_prefix(input_);
@@ -306,6 +310,7 @@ void ServerCall::write_chunk(std::string_view bytes) {
 void ServerCall::end_reply() {
   if (ended_) return;
   connection_.http().end_body(*this);
+  if (connection_.is_http2() && !input_ended_) deadline_ = server_.now() + kPlainBodyTime;
   end();
 }
 
@@ -383,6 +388,7 @@ Monotonic ServerCall::review() {
   if (server_.now() < deadline_) return deadline_;
   if (!ended_ && is_plain_) {
     reply({408}, "the body of the request has not arrived in time\n");
+    if (connection_.is_http2()) return deadline_;
   } else if (!ended_ && output().empty() && unwritten_bytes_ == 0) {
     refuse({Code::kDeadlineExceeded, "context deadline exceeded"});
   } else {

@@ -130,9 +130,10 @@ struct Session::Callbacks {
       self(session).note(nghttp2_submit_ping(native, NGHTTP2_FLAG_NONE, nullptr));
     }
     if (!self(session).accept_ || !ends_stream(*frame)) return 0;
-    // RFC 9113 8.1: after a complete response, a server may stop the request without an error.
+    // RFC 9113 8.1: after a complete response, a server may stop the request without an error. Only
+    // gRPC's clients are told so, because curl would then drop the response.
     return with_stream(session, frame->hd.stream_id, [&](Stream& stream) {
-      if (!stream.peer_has_ended_) self(session).reset(stream, Reset::kNone);
+      if (!stream.peer_has_ended_ && stream.trailers_) self(session).reset(stream, Reset::kNone);
     });
   }
 

@@ -254,6 +254,10 @@ class Json(Case):
         self.assertEqual(self.etcd.contents(), {})
         self.assertEqual(self.post("/v3/kv/put", PUT, "Host: etcd.example\r\n")[0], 200)
 
+    def test_a_reply_before_the_end_of_the_request_reaches_curl(self):
+        for body in (PUT, bytes(MIB)) * 10:
+            self.assertEqual(self.curl("/v3/kv/put", body, "-H", "Origin: null")[0], 403)
+
     def test_http_2_has_the_same_calls_and_limits(self):
         put = json.dumps({"key": b64(b"k"), "value": b64(VALUE)}).encode()
         self.assertEqual(self.curl("/v3/kv/put", put)[0], 200)
