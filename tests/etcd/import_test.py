@@ -425,7 +425,7 @@ class Command(Case):
         self.assert_refused("no import", "RAFT", "IMPORT", "ABANDON")
         many = b"".join(key(b"%d" % number, lease=1) for number in range(20_000))
         for owner, revision in ((1, 1), (2, 3)):
-            self.send(REPLACE, owner=owner)
+            self.send(REPLACE, 2 * owner - 1, owner=owner)  # ABANDON also counts as a generation
             self.send(KEYS, 1, many, owner=owner)
             self.send(LEASES, 2, varints(1, 60, 60), owner=owner)
             self.assert_closed()
