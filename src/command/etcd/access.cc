@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/key_selection.h"
 #include "command/acl/permissions.h"
 #include "command/etcd/etcd_commands.h"
 #include "etcd/commands.h"
@@ -26,40 +27,28 @@ class PermittedRanges {
     std::string_view uncovered = range.key;
     for (const auto& [first, end] : *intervals_) {
       if (first > uncovered) break;
-      if (!end) return true;
-      uncovered = std::max<std::string_view>(uncovered, *end);
+      if (end.empty()) return true;
+      uncovered = std::max<std::string_view>(uncovered, end);
     }
     return !range.contains(uncovered);
   }
 
  private:
-  struct Interval {
-    std::string first;
-    std::optional<std::string> end;  // excluded; nothing: it has none
-  };
-
   // Only names and prefixes are intervals. Other patterns leave gaps everywhere.
   void find_intervals() {
     intervals_.emplace();
     for (const acl::Pattern& pattern : patterns_.some) {
       if ((pattern.access & access_) == 0) continue;
       const LiteralPrefix prefix = literal_prefix(pattern.text);
-      if (prefix.is_literal()) intervals_->push_back({prefix.text, prefix.text + '\0'});
-      if (prefix.is_prefix()) intervals_->push_back({prefix.text, end_of_prefix(prefix.text)});
+      if (!prefix.is_literal() && !prefix.is_prefix()) continue;
+      intervals_->push_back(KeySelection::of_glob(pattern.text).bounds());
     }
-    std::ranges::sort(*intervals_, {}, &Interval::first);
-  }
-
-  static std::optional<std::string> end_of_prefix(std::string prefix) {
-    prefix.erase(prefix.find_last_not_of('\xff') + 1);
-    if (prefix.empty()) return std::nullopt;
-    prefix.back() = static_cast<char>(static_cast<uint8_t>(prefix.back()) + 1);
-    return prefix;
+    std::ranges::sort(*intervals_, {}, &KeyBounds::from);
   }
 
   const acl::Patterns& patterns_;
   const acl::Access access_;
-  std::optional<std::vector<Interval>> intervals_;  // most requests name single keys
+  std::optional<std::vector<KeyBounds>> intervals_;  // most requests name single keys
 };
 
 class RequestCheck {

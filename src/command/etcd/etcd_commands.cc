@@ -141,7 +141,7 @@ constexpr CommandSpec etcd_row(std::string_view name, Handler handler, uint32_t 
           .level = kEtcd};
 }
 
-// A write that uses a lease has kFlagSelectsKeys, because the keys of the lease decide who may.
+// A write that uses a lease has kFlagSelectsKeys, because it needs permission for the lease's keys.
 const CommandSpec kEtcdRows[] = {
     etcd_row(etcd::kQuickRange, Read{read_call<run_range, kQuickRowsMax>}),
     etcd_row(etcd::kLongRange, Read{read_call<run_range>}),

@@ -14,7 +14,7 @@
 
 namespace kvorum::etcd {
 
-// For whom a link stands.
+// The client that a link represents.
 struct Client {
   net::Endpoints endpoints;
   std::string user = {};  // empty: it has no token

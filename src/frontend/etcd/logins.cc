@@ -14,12 +14,8 @@ constexpr size_t kWaitingLoginsMax = 512;
 constexpr size_t kWaitingLoginsOfUserMax = 128;
 constexpr size_t kIdleLoginsMax = 32;
 
-std::string_view address_of(const net::Endpoints& from) {
-  return std::string_view(from.peer).substr(0, from.peer.rfind(':'));
-}
-
-net::Endpoints without_port(const net::Endpoints& from, std::vector<std::string> users = {}) {
-  return {std::string(address_of(from)) + ":0", from.local, from.peer_is_loopback,
+net::Endpoints link_endpoints(const net::Endpoints& from, std::vector<std::string> users = {}) {
+  return {std::string(net::without_port(from.peer)) + ":0", from.local, from.peer_is_loopback,
           std::move(users)};
 }
 
@@ -50,8 +46,8 @@ bool Login::is_doubtful() const {
 }
 
 Logins::Host& Logins::host_of(const net::Endpoints& from) {
-  const auto found = hosts_.find(address_of(from));
-  return found != hosts_.end() ? found->second : hosts_[std::string(address_of(from))];
+  const auto found = hosts_.find(net::without_port(from.peer));
+  return found != hosts_.end() ? found->second : hosts_[std::string(net::without_port(from.peer))];
 }
 
 Checked<std::shared_ptr<Login>> Logins::of(const grpc::Call& call) {
@@ -108,8 +104,8 @@ Checked<std::shared_ptr<Login>> Logins::create(Host& host, const net::Endpoints&
   if (waiting >= kWaitingLoginsMax || of_user >= kWaitingLoginsOfUserMax) {
     return tl::unexpected(Fault::kTooManyRequests);
   }
-  return std::make_shared<Login>(backend_,
-                                 Client{without_port(from), *std::move(user), std::string(token)});
+  return std::make_shared<Login>(
+      backend_, Client{link_endpoints(from), *std::move(user), std::string(token)});
 }
 
 // One wrong token stays as the sign that somebody guesses.
@@ -139,7 +135,7 @@ std::shared_ptr<Login> Logins::with_certificate(const net::Endpoints& from,
                                                 const std::vector<std::string>& users) {
   std::shared_ptr<Login>& login = host_of(from).by_certificate[users];
   if (!login || (!users.empty() && login->access_version_ != backend_.access_version())) {
-    login = std::make_shared<Login>(backend_, Client{without_port(from, users)});
+    login = std::make_shared<Login>(backend_, Client{link_endpoints(from, users)});
   }
   login->is_used_ = true;
   return login;
