@@ -211,6 +211,7 @@ class Core::Impl {
   // reads.cc
   bool reads_can_move() const;
   void move_reads();
+  bool is_confirmed(const Read& read) const;
   void place_reads_in_round();
   void grant_acknowledged_reads();
   void forward_reads();

@@ -25,14 +25,22 @@ void Core::Impl::move_reads() {
   }
 }
 
+// A request shows that its sender was still in this term after the read began, just as its answer
+// to a round would. Among three voters, a follower's read therefore needs no round.
+bool Core::Impl::is_confirmed(const Read& read) const {
+  const auto is_in_term = [&](NodeId id) {
+    return id == options_.id || id == read.origin ? 1u : 0u;
+  };
+  return quorum_value(configuration(), is_in_term) != 0;
+}
+
 // Until an entry of its own term is committed, a leader's commit index may be behind what its
 // predecessor acknowledged (dissertation, 6.4). reads_can_move() waits for that.
 void Core::Impl::place_reads_in_round() {
   const bool leased = lease_ticks_left() > 0;
-  const bool alone = is_sole_voter(configuration(), options_.id);
   ReadBatch batch{.round = 0, .index = log_.committed(), .reads = {}};
   for (const Read& read : std::exchange(reads_.waiting, {})) {
-    if (alone || (read.lease && leased)) {
+    if ((read.lease && leased) || is_confirmed(read)) {
       grant(read, log_.committed());
     } else {
       batch.reads.push_back(read);

@@ -1,6 +1,6 @@
 // Reads: pending linearizable reads (dissertation, 6.4). A read waits until there is a leader. Then
-// it joins one of its heartbeat rounds, or a follower forwards it to the leader under a number of
-// its own.
+// a follower forwards it to the leader under a number of its own, and the leader confirms its term,
+// usually with a round of heartbeats.
 #pragma once
 
 #include <cstdint>

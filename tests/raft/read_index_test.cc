@@ -93,6 +93,44 @@ TEST(ReadIndex, AFollowerAsksItsLeader) {
   EXPECT_EQ(cluster.node(2).reads[0].index, id.index);
 }
 
+// Node 2 asks, and only the request and its reply arrive.
+size_t reads_granted_between_two(Cluster& cluster) {
+  cluster.core(2).read_index(7, false);
+  cluster.run(2);
+  const auto is_about_the_read = [](const Envelope& envelope) {
+    return std::holds_alternative<ReadIndexRequest>(envelope.message) ||
+           std::holds_alternative<ReadIndexReply>(envelope.message);
+  };
+  while (cluster.deliver_one(is_about_the_read)) {
+  }
+  return cluster.node(2).reads.size();
+}
+
+TEST(ReadIndex, AFollowerThatFormsAQuorumWithItsLeaderNeedsNoRound) {
+  Cluster cluster({1, 2, 3});
+  cluster.elect(1);
+  EXPECT_EQ(reads_granted_between_two(cluster), 1u);
+}
+
+TEST(ReadIndex, AmongFiveVotersAFollowerNeedsARound) {
+  Cluster cluster({1, 2, 3, 4, 5});
+  cluster.elect(1);
+  EXPECT_EQ(reads_granted_between_two(cluster), 0u);
+  cluster.deliver_all();
+  EXPECT_EQ(cluster.node(2).reads.size(), 1u);
+}
+
+TEST(ReadIndex, ARequestFromALaterTermOrFromANonVoterConfirmsNothing) {
+  Cluster cluster({1, 2, 3});
+  cluster.elect(1);
+  cluster.step(9, 1, Term(1), ReadIndexRequest{5, false});
+  EXPECT_EQ(cluster.last_sent<ReadIndexReply>(1, 9), nullptr);
+  cluster.step(2, 1, Term(2), ReadIndexRequest{6, false});
+  const auto* reply = cluster.last_sent<ReadIndexReply>(1, 2);
+  ASSERT_NE(reply, nullptr);
+  EXPECT_FALSE(reply->granted);
+}
+
 TEST(ReadIndex, WithoutALeaderAReadWaitsForOneAndIsLostAfterATimeout) {
   Cluster cluster({1, 2, 3});
   cluster.core(2).read_index(7, false);
