@@ -29,11 +29,6 @@ struct Context {
     backend.header(revision).append_to(bytes);
     return bytes;
   }
-  // Every status with which a call ends passes here.
-  grpc::Status counted(grpc::Status status) const {
-    if (!status.ok()) counters->note_failure(status.code);
-    return status;
-  }
 
   net::EventLoop& loop;
   Backend& backend;

@@ -19,8 +19,12 @@ inline constexpr std::string_view kMethodNames[] = {
     "Defragment",  "MoveLeader",  "Authenticate", "AuthStatus",     "other"};
 
 struct Counters {
-  void note_failure(grpc::Code code) {
-    failed_calls[static_cast<size_t>(code)].fetch_add(1, std::memory_order_relaxed);
+  // Every status with which a call fails passes here.
+  grpc::Status counted(grpc::Status status) {
+    if (!status.ok()) {
+      failed_calls[static_cast<size_t>(status.code)].fetch_add(1, std::memory_order_relaxed);
+    }
+    return status;
   }
 
   std::array<std::atomic<uint64_t>, std::size(kMethodNames)> calls{};

@@ -41,7 +41,7 @@ void Outbox::send(std::string head, std::shared_ptr<const Body> body) {
 
 void Outbox::finish(grpc::Status status) {
   if (status_) return;
-  status_ = std::move(status);
+  status_ = counters_.counted(std::move(status));
   if (!queue_) call_.finish(*status_);
 }
 
@@ -130,7 +130,7 @@ void Outbox::on_slice(const Reply& reply) {
   const bool can_pad =
       run.form == Form::kEventWithPrevious && bytes + kPaddingBytesMin <= run.bytes;
   if (!slice || !(can_pad || (ends_run ? bytes == run.bytes : bytes < run.bytes))) {
-    status_ = grpc::Status{grpc::Code::kUnavailable};
+    status_ = counters_.counted({grpc::Code::kUnavailable});
     queue_.reset();
     return call_.abort(is_harmless_);
   }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "etcd/body.h"
+#include "frontend/etcd/counters.h"
 #include "frontend/etcd/link.h"
 #include "grpc/call.h"
 
@@ -17,8 +18,8 @@ namespace kvorum::etcd {
 class Outbox {
  public:
   // `is_harmless`: if a slice is lost, the client may repeat the call.
-  Outbox(grpc::Call& call, Link& slices, bool is_harmless)
-      : call_(call), slices_(slices), is_harmless_(is_harmless) {}
+  Outbox(grpc::Call& call, Link& slices, Counters& counters, bool is_harmless)
+      : call_(call), slices_(slices), counters_(counters), is_harmless_(is_harmless) {}
 
   // A message is `head`, followed by `body` unless that is null.
   void send(std::string head, std::shared_ptr<const Body> body = nullptr);
@@ -57,6 +58,7 @@ class Outbox {
 
   grpc::Call& call_;
   Link& slices_;
+  Counters& counters_;
   const bool is_harmless_;
   std::optional<std::deque<Message>> queue_;  // most calls never need it
   uint64_t queued_bytes_ = 0;

@@ -26,8 +26,13 @@ std::string_view first_chunk_of(std::string_view fields) {
 
 }  // namespace
 
-RangeChunks::RangeChunks(grpc::Call& call, Link& slices, std::string head, Body body)
-    : call_(call), slices_(slices), head_(std::move(head)), body_(std::move(body)) {}
+RangeChunks::RangeChunks(grpc::Call& call, Link& slices, Counters& counters, std::string head,
+                         Body body)
+    : call_(call),
+      slices_(slices),
+      counters_(counters),
+      head_(std::move(head)),
+      body_(std::move(body)) {}
 
 void RangeChunks::send(std::string_view head, std::string_view fields) {
   std::string front;
@@ -61,7 +66,7 @@ void RangeChunks::send_next() {
 
 void RangeChunks::on_slice(const Reply& reply) {
   slice_.reset();
-  if (!reply) return call_.finish(status_of(reply.error()));
+  if (!reply) return call_.finish(counters_.counted(status_of(reply.error())));
   const Slice slice = Slice::decode(*reply).value();
   id_bytes_ += slice.id_bytes;
   revision_before_ = slice.last_revision;

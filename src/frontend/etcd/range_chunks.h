@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "etcd/body.h"
+#include "frontend/etcd/counters.h"
 #include "frontend/etcd/link.h"
 #include "grpc/call.h"
 
@@ -14,7 +15,7 @@ namespace kvorum::etcd {
 
 class RangeChunks {
  public:
-  RangeChunks(grpc::Call& call, Link& slices, std::string head, Body body);
+  RangeChunks(grpc::Call& call, Link& slices, Counters& counters, std::string head, Body body);
 
   // Call this once to begin, and whenever the call has drained. It ends the call.
   void send_next();
@@ -26,6 +27,7 @@ class RangeChunks {
 
   grpc::Call& call_;
   Link& slices_;
+  Counters& counters_;
   const std::string head_;
   const Body body_;           // it has at most one run
   size_t literal_bytes_ = 0;  // that are sent, like the next one

@@ -31,7 +31,7 @@ std::shared_ptr<grpc::CallHandler> Service::accept(grpc::Call& call) {
       1, std::memory_order_relaxed);
   Checked<std::shared_ptr<Login>> login = login_for(call, *name);
   if (!login) {
-    call.finish(context_.counted(status_of(login.error())));
+    call.finish(context_.counters->counted(status_of(login.error())));
     return nullptr;
   }
   const auto make = method == "/etcdserverpb.Watch/Watch"            ? make_watch_stream

@@ -27,7 +27,7 @@ class Stream : public grpc::CallHandler {
       : context_(context),
         call_(call),
         login_(std::move(login)),
-        outbox_(call, *context.slices, true),
+        outbox_(call, *context.slices, *context.counters, true),
         requires_leader_(requires_leader(call)) {
     context.streams.insert(this);
   }
@@ -47,9 +47,7 @@ class Stream : public grpc::CallHandler {
   static constexpr size_t kOpenRequestsMax = 1024;
   static constexpr uint64_t kBacklogBytesMax = 8 << 20;
 
-  virtual void end(grpc::Status status) {
-    if (!outbox_.is_finished()) outbox_.finish(context_.counted(std::move(status)));
-  }
+  virtual void end(grpc::Status status) { outbox_.finish(std::move(status)); }
   void pace_input(size_t open_requests) {
     const bool is_backlogged = outbox_.backlog_bytes() >= kBacklogBytesMax;
     if (is_backlogged) call_.want_drained();

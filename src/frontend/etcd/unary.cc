@@ -65,7 +65,7 @@ class UnaryCall final : public grpc::CallHandler {
   void refuse(std::string_view request);
 
  private:
-  void end(grpc::Status status) { call_.finish(context_.counted(std::move(status))); }
+  void end(grpc::Status status) { call_.finish(context_.counters->counted(std::move(status))); }
   // Ends the call if the request is invalid.
   template <class Request>
   Checked<Request> accept(std::string_view request) {
@@ -103,18 +103,19 @@ void UnaryCall::respond(const Reply& reply, bool is_harmless) {
   (is_harmless ? counters.reads : counters.writes).note(context_.loop.now() - began_at_);
   Response response = Response::decode(*reply).value();
   if (responds_in_chunks_) {
-    chunks_ = std::make_unique<RangeChunks>(
-        call_, *context_.slices, context_.head(response.revision), std::move(response.body));
+    chunks_ =
+        std::make_unique<RangeChunks>(call_, *context_.slices, *context_.counters,
+                                      context_.head(response.revision), std::move(response.body));
     return chunks_->send_next();
   }
-  outbox_.emplace(call_, *context_.slices, is_harmless);
+  outbox_.emplace(call_, *context_.slices, *context_.counters, is_harmless);
   outbox_->send(context_.head(response.revision),
                 std::make_shared<const Body>(std::move(response.body)));
   outbox_->finish({});
 }
 
 void UnaryCall::respond(int64_t revision, std::string_view fields) {
-  outbox_.emplace(call_, *context_.slices, true);
+  outbox_.emplace(call_, *context_.slices, *context_.counters, true);
   outbox_->send(context_.head(revision).append(fields));
   outbox_->finish({});
 }
