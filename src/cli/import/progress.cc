@@ -48,6 +48,7 @@ bool Progress::stop_requested() {
   if (!stop_requested_ && sigtimedwait(&signals, nullptr, &no_wait) > 0) {
     stop_requested_ = true;
     if (finishes_) cli::report("finishing the import; a second signal interrupts it");
+    std::signal(SIGINT, SIG_DFL);  // a shell starts background jobs with this signal ignored
     pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   }
   return stop_requested_;
