@@ -30,7 +30,6 @@ struct ImportOptions {
   client::TlsFiles tls;
   bool replace = false;
   bool repair = false;
-  bool no_verify = false;
 };
 
 void add_import_flags(cli::Flags& flags, ImportOptions& options) {
@@ -50,7 +49,7 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
       "Zone file: also copy hidden records and those outside the zone; only warn about DNSSEC");
   flags.add("--only-for", &options.file.only_for,
             "Consul's export: write the keys only for the clients of consul, or only of redis");
-  flags.add("--no-verify", &options.no_verify, "Do not compare source and target at the end");
+  flags.add("--no-verify", &options.source.no_verify, "Do not compare source and target");
   flags.add("--patience", &source.timeout, "How long the source or the target may be unavailable");
   flags.add("--scan", &options.redis.scan, "Redis: copy with SCAN and DUMP instead of PSYNC");
   flags.add("--repair", &options.repair, "Redis: overwrite or delete the keys that differ");
@@ -161,7 +160,7 @@ Status copy_and_verify(Source& source, Target& target, const ImportOptions& opti
                        Report& report) {
   Progress progress;
   Status status = source.transfer(target, progress, report);
-  if (status && !options.no_verify) status = source.verify(target, progress, report);
+  if (status && !options.source.no_verify) status = source.verify(target, progress, report);
   if (status) status = source.finish(target, progress, report);
   return status;
 }
@@ -225,7 +224,7 @@ int run_import(const cli::Arguments& arguments) {
   if (options.repair || options.redis.source_detached) {
     options.redis.scan = options.source.once = true;
   }
-  if (options.redis.source_lost) options.no_verify = true;
+  if (options.redis.source_lost) options.source.no_verify = true;
   options.file.spool_dir = options.redis.spool_dir;
   auto client = open_source_credentials(options)
                     .and_then([&] { return choose_database(options); })

@@ -34,6 +34,7 @@ struct SourceOptions {
   std::shared_ptr<client::Credentials> credentials = std::make_shared<client::Credentials>();
   cli::Millis timeout{60000};  // how long the source may be silent, or unreachable
   bool once = false;           // stop when caught up, without waiting for a signal
+  bool no_verify = false;
   // Not null: the keys go into the database of etcd's API, so the source must be etcd.
   etcd::VersionedTarget* versioned = nullptr;
 };

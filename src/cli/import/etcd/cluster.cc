@@ -76,6 +76,20 @@ Result<Head> Cluster::head() {
               header->number(kHeaderRevision)};
 }
 
+Result<uint64_t> Cluster::count_keys(int64_t revision) {
+  std::string request;
+  grpc::MessageWriter(request)
+      .bytes(kRangeKey, first_key())
+      .bytes(kRangeEnd, end_of_prefix(prefix_))
+      .number(kRangeRevision, revision)
+      .flag(kCountOnly, true);
+  const auto responses = client_.call("KV/Range", {request});
+  if (!responses) return tl::unexpected(responses.error());
+  const auto response = grpc::MessageView::parse(responses->front());
+  if (!response) return tl::unexpected(response.error());
+  return static_cast<uint64_t>(response->number(kRangeCount));
+}
+
 View& Cluster::at(int64_t revision) {
   revision_ = revision;
   return *this;

@@ -19,6 +19,7 @@ class Cluster final : public View {
   bool has_prefix() const { return !prefix_.empty(); }
   // Linearizable.
   Result<Head> head();
+  Result<uint64_t> count_keys(int64_t revision);
 
   // Chooses the revision that scan() reads.
   View& at(int64_t revision);

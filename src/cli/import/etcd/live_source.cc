@@ -4,6 +4,7 @@
 #include <sstream>
 #include <thread>
 
+#include "cli/import/etcd/versioned_target.h"
 #include "cli/subcommands.h"
 
 namespace kvorum::import::etcd {
@@ -39,15 +40,29 @@ Status LiveSource::transfer(Target& target, Progress& progress, Report& report) 
     const std::unique_ptr<Mirror> mirror = make_mirror(target, versioned_, progress, report);
     if (position_) mirror->set_origin(position_->text());
     Status status = position_ ? ok() : copy(*mirror);
+    if (status) status = verify_early(*mirror, progress);
     if (status) status = follow(*mirror, progress);
     cluster_.end_watch();
     if (status || !is_compacted(status.error())) return status;
     progress.show("compacted", "etcd no longer has the revision that is needed; copying again");
     position_.reset();
+    is_verified_ = is_following_ = false;
   }
 }
 
+Status LiveSource::verify_early(Mirror& mirror, Progress& progress) {
+  if (!verifies_early_ || progress.stop_requested()) return ok();
+  Status status = catch_up(mirror, progress);
+  cluster_.end_watch();
+  if (status) status = mirror.verify(cluster_.at(position_->revision));
+  is_verified_ = status.has_value();
+  return status;
+}
+
 Status LiveSource::verify(Target& target, Progress& progress, Report& report) {
+  if (is_verified_ && cluster_.count_keys(position_->revision) == versioned_->last_reply().keys) {
+    return ok();
+  }
   return run_pass(&Mirror::verify, target, progress, report);
 }
 
@@ -99,6 +114,7 @@ Status LiveSource::copy(Mirror& mirror) {
 }
 
 Status LiveSource::follow(Mirror& mirror, Progress& progress) {
+  is_following_ = true;
   while (!once_ && !progress.stop_requested()) {
     if (const auto silent = step(mirror, progress); !silent) return tl::unexpected(silent.error());
   }
@@ -141,7 +157,9 @@ Result<bool> LiveSource::step(Mirror& mirror, Progress& progress) {
   if (!status) return tl::unexpected(status.error());
   // Revisions outside the prefix never arrive.
   const int64_t lag = silent && cluster_.has_prefix() ? 0 : newest_revision_ - position_->revision;
-  if (changes) progress.following(changes_, lag > 0 ? static_cast<uint64_t>(lag) : 0, "revisions");
+  const auto shown_lag = static_cast<uint64_t>(std::max<int64_t>(lag, 0));
+  if (changes && is_following_) progress.following(changes_, shown_lag, "revisions");
+  if (!is_following_) progress.show("catching up", fmt::format("lag {} revisions", shown_lag));
   return silent;
 }
 
@@ -149,6 +167,7 @@ Status LiveSource::apply(Page changes, Mirror& mirror) {
   const int64_t applied = position_->revision;
   for (const KeyValue& change : changes) {
     if (change.revision <= applied) continue;
+    if (change.revision > position_->revision + 1) is_verified_ = false;
     // An etcd transaction is one revision, so a batch may end only between revisions.
     if (change.revision != position_->revision && mirror.full()) {
       if (Status status = mirror.commit(position_->text()); !status) return status;

@@ -16,7 +16,9 @@ class LiveSource final : public Source {
       : cluster_(std::move(cluster)),
         versioned_(options.versioned),
         timeout_(options.timeout),
-        once_(options.once) {}
+        once_(options.once),
+        verifies_early_(versioned_ != nullptr && !once_ && !options.no_verify &&
+                        !cluster_.has_prefix()) {}
 
   bool fills_all_databases() const override { return false; }
   Status transfer(Target& target, Progress& progress, Report& report) override;
@@ -40,6 +42,7 @@ class LiveSource final : public Source {
   Status run_pass(Status (Mirror::*pass)(View&), Target& target, Progress& progress,
                   Report& report);
   Status copy(Mirror& mirror);
+  Status verify_early(Mirror& mirror, Progress& progress);
   Status follow(Mirror& mirror, Progress& progress);
   Status catch_up(Mirror& mirror, Progress& progress);
   // Waits briefly for changes and commits them. True if the watch is connected and silent.
@@ -54,6 +57,11 @@ class LiveSource final : public Source {
   VersionedTarget* versioned_;
   cli::Millis timeout_;
   bool once_;
+  // Only the importer changes that database, and a watch of all keys skips no revision. So the keys
+  // can be compared before the clients of etcd are stopped.
+  bool verifies_early_;
+  bool is_verified_ = false;  // at some revision, and every later revision has arrived
+  bool is_following_ = false;
   std::optional<Position> position_;  // includes the changes that the mirror has queued
   int64_t newest_revision_ = 0;
   uint64_t changes_ = 0;
