@@ -48,7 +48,8 @@ constexpr FaultRow kFaults[] = {
     {Fault::kTakesLong, Code::kResourceExhausted,
      "kvorum: the transaction reads the same keys too often; split it"},
     {Fault::kImporting, Code::kUnavailable,
-     "kvorum: an import is unfinished; let 'kvorum import' finish, or send RAFT IMPORT ABANDON"},
+     "kvorum: an import is unfinished; let 'kvorum import' finish, or send RAFT IMPORT ABANDON "
+     "and wait until its keys are deleted"},
 };
 
 constexpr std::string_view kFaultWord = "ETCD ";

@@ -7,6 +7,7 @@ import itertools
 import os
 import pathlib
 import random
+import signal
 import subprocess
 import tempfile
 import threading
@@ -16,6 +17,7 @@ import unittest
 from tests.clients import harness
 from tests.etcd import servers
 from tests.etcd.client import COMPACTED, EVERYTHING, UNAVAILABLE, Failure
+from tests.etcd.gateway_test import get
 from tests.etcd.maintenance_test import put_all, state_of
 
 WAIT_SECONDS = 120
@@ -100,6 +102,8 @@ class Case(unittest.TestCase):
             self.assertIsInstance(failure, Failure)
             self.assertEqual(failure.code, UNAVAILABLE)
             self.assertIn("an import is unfinished", failure.text)
+        probes = {"/livez": 200, "/health?serializable=true": 200, "/readyz": 503, "/health": 503}
+        self.assertEqual({path: get(self.nodes[0], path)[0] for path in probes}, probes)
 
     def assert_history_begins_after(self, revision):
         self.assertEqual(self.ours.revision(), revision)
@@ -187,10 +191,13 @@ class OneNode(EtcdCase):
             self.assertTrue(early.receive().created)
             with self.writing():
                 importer = self.start().wait_for("following")
+                self.assertIn("verifying", importer.output())
                 self.assert_closed()
                 self.let_etcd_change()
             revision = self.etcd.delete(b"/n/00100", b"/n/04800").header.revision
-            self.assertIn(f"serves revision {revision}\n", importer.finish())
+            ending = importer.finish().split("following", 1)[1]
+            self.assertIn(f"serves revision {revision}\n", ending)
+            self.assertNotIn("verifying", ending, "the clients' pause does not grow with the keys")
             self.assertEqual(early.receive().compact_revision, revision + 1)
         self.assert_moved()
         self.assertAlmostEqual(self.ours.time_to_live(-5).TTL, self.etcd.time_to_live(-5).TTL, -1)
@@ -207,6 +214,18 @@ class OneNode(EtcdCase):
         self.ours.delete(*EVERYTHING)
         self.ours.compact(self.ours.put(b"k").header.revision, physical=True)
         self.assertLess(self.ours.status().dbSizeInUse, 100)
+
+    def test_a_second_sigint_interrupts_a_background_job(self):
+        self.fill(10)
+        before = signal.signal(signal.SIGINT, signal.SIG_IGN)  # as a shell does for its jobs
+        importer = self.start()
+        signal.signal(signal.SIGINT, before)
+        importer.wait_for("following")
+        self.node.process.send_signal(signal.SIGSTOP)  # so that the import cannot finish
+        self.addCleanup(self.node.process.send_signal, signal.SIGCONT)
+        importer.process.send_signal(signal.SIGINT)
+        importer.wait_for("a second signal").process.send_signal(signal.SIGINT)
+        importer.ends(-signal.SIGINT)
 
     def test_narrowed_ranges_miss_no_key(self):
         """The importer narrows a range to the keys that begin like those of its first page."""

@@ -233,6 +233,7 @@ class Operations(Case):
             "watches": 1,
             "slow_watches": 0,
             "event_messages_total": 1,
+            "importing": 0,
             "revision": 3,
             "compacted_revision": 3,
             "keys": 2,

@@ -86,7 +86,7 @@ class ImportStepRun {
           claim_.source);
     }
     if (!is_unfinished && !replaces && importer_.state().keys > 0) {
-      return fail("the database of etcd's API is not empty; add --replace to delete its {} keys",
+      return fail("the database of etcd's API is not empty; add --replace to delete its keys ({})",
                   importer_.state().keys);
     }
     if (!is_unfinished && !replaces && has_leases()) {

@@ -21,6 +21,7 @@ void Census::ask() {
   if (query_) return;
   query_ = link_->ask(kCensus, {}, [this](const Reply& reply) {
     query_.reset();
+    counters_.is_importing = !reply && fault_in(reply.error().message) == Fault::kImporting;
     if (!reply) return;
     const Summary summary = Summary::decode(*reply).value();
     counters_.revision = static_cast<uint64_t>(summary.revision);

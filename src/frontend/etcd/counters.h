@@ -38,6 +38,7 @@ struct Counters {
   std::atomic<uint64_t> watches{0};
   std::atomic<uint64_t> parked_watches{0};
   // Of the database, sampled every few seconds.
+  std::atomic<bool> is_importing{false};
   std::atomic<uint64_t> revision{0};
   std::atomic<uint64_t> compacted_revision{0};
   std::atomic<uint64_t> keys{0};

@@ -222,6 +222,7 @@ void etcd_metrics(http::MetricsText& out, const etcd::Counters& counters) {
   out.gauge("etcd_watches", counters.watches, "Open watches of the etcd port.");
   out.gauge("etcd_slow_watches", counters.parked_watches, "Watches that wait for their client.");
   out.counter("etcd_event_messages_total", counters.event_messages, "Responses with events.");
+  out.gauge("etcd_importing", counters.is_importing ? 1 : 0, "Whether an import is unfinished.");
   out.gauge("etcd_revision", counters.revision, "The current revision of etcd's keys.");
   out.gauge("etcd_compacted_revision", counters.compacted_revision, "The last compaction.");
   out.gauge("etcd_keys", counters.keys, "etcd's keys.");

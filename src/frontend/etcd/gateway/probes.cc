@@ -95,8 +95,11 @@ void Probe::read(bool is_linearizable, Then then) {
     return then(status_of(Fault::kNoLeader).message);
   }
   Link& link = is_linearizable ? *node_.linearizable_reads : *node_.local_reads;
-  query_ = link.ask(kSummary, {}, [then = std::move(then)](const Reply& reply) {
-    then(reply ? std::string() : status_of(reply.error()).message);
+  query_ = link.ask(kSummary, {}, [is_linearizable, then = std::move(then)](const Reply& reply) {
+    // Local reads are the probes for liveness, and a restart would not end an import.
+    const bool passes =
+        reply || (!is_linearizable && fault_in(reply.error().message) == Fault::kImporting);
+    then(passes ? std::string() : status_of(reply.error()).message);
   });
 }
 
