@@ -180,6 +180,29 @@ TEST_P(Etcd, CompactionLeavesOnlyWhatExists) {
   EXPECT_EQ(list(range_request({"kept", ""}, 0)).pairs.at(0).second, "second");
 }
 
+TEST_P(Etcd, ALargeDatabaseRemovesLongValuesAtAPaceThatWritesRaise) {
+  const std::string value(5000, 'v');
+  for (int number = 0; number < 401; ++number) put("k", value);
+  {
+    const std::unique_ptr<storage::Writer> writer = store_.get().new_writer();
+    storage::Transaction& transaction = writer->begin();
+    mvcc::State state = mvcc::State::read(transaction);
+    state.bytes += uint64_t{2} << 30;
+    transaction.put_element(mvcc::row_of(mvcc::kState), state.encode());
+    ASSERT_TRUE(transaction.commit());
+  }
+  const int64_t revision = summary().revision;
+  write(etcd::kCompact, numbers(revision));
+  pass(10'000);
+  for (int step = 0; step < 20; ++step) pass(1);
+  EXPECT_EQ(rows_in(mvcc::kValues), 401U - 32);
+  for (int number = 0; number < 100; ++number) put("k", value);
+  EXPECT_EQ(rows_in(mvcc::kValues), 401U - 32);
+  for (int step = 0; step < 200; ++step) pass(10);
+  EXPECT_EQ(summary().removed_to, revision);
+  EXPECT_EQ(rows_in(mvcc::kValues), 101U);
+}
+
 TEST_P(Etcd, ACompactionAtADeletionFreesItsValuesAndKeepsItsEvents) {
   for (int key = 0; key < 50; ++key) put(fmt::format("k{:02}", key), std::string(5000, 'v'));
   remove("k", "l");

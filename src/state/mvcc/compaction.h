@@ -26,7 +26,9 @@ std::string removal_row();
 uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_view name,
                              uint64_t rows_max);
 
-// One step of the removal, over at most `changes_max` changes. The caller stores the state.
-void remove_replaced(Body& body, State& state, uint64_t changes_max);
+// One step of the removal, over at most `changes_max` changes. The caller stores the state. In a
+// large database, each long value has a page of its own on the disk, which its removal reads and
+// rewrites. The step removes at most `pages_max` of those, and returns their number.
+uint64_t remove_replaced(Body& body, State& state, uint64_t changes_max, uint64_t pages_max);
 
 }  // namespace kvorum::command::mvcc

@@ -126,10 +126,11 @@ void Writer::remove_leased_keys(int64_t lease) {
   });
 }
 
-// A write removes more old changes than it adds, so that compaction keeps up with any load.
+// A write removes at least as many old changes as it adds, so that compaction keeps up with any
+// load.
 void Writer::finish() {
   if (changes_ == 0) return;
-  if (state_.has_rows_to_remove()) remove_replaced(body_, state_, uint64_t{2} * changes_);
+  if (state_.has_rows_to_remove()) remove_replaced(body_, state_, uint64_t{2} * changes_, changes_);
   body_.put(kState, {}, state_.encode());
   Meter* const meter = body_.keys().script().meter;
   if (meter == nullptr) return;
