@@ -124,6 +124,8 @@ class FeatureLevel {
   constexpr bool has_bounded_pops() const { return number_ >= 12; }
   // The MVCC database of etcd's API.
   constexpr bool has_etcd() const { return number_ >= 12; }
+  // The state has the size of all users, and the names that recent changes concerned.
+  constexpr bool has_user_summaries() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;

@@ -67,6 +67,36 @@ class SecondChecks : public CommandTest {
 
 KVORUM_COMMAND_TESTS(SecondChecks);
 
+TEST_P(SecondChecks, TheStateNamesTheUsersOfRecentChanges) {
+  const auto changed = [this] {
+    const std::unique_ptr<storage::Reader> reader = store_.get().new_reader();
+    auto names = users_changed_after(reader->begin(), known_.value_or(0));
+    reader->end();
+    return names.value_or(Words{"unknown"});
+  };
+  EXPECT_THAT(changed(), ElementsAre());
+  change("SET anna off");
+  change("SET anna off");
+  change("REMOVE bert nobody");
+  change("SET carl on");
+  EXPECT_THAT(changed(), ElementsAre("anna", "bert", "carl"));
+  for (int number = 0; number < 256; ++number) change("SET user" + std::to_string(number));
+  EXPECT_THAT(changed(), ElementsAre("unknown"));
+  catch_up();
+  change("SET " + std::string(5000, 'n'));
+  EXPECT_THAT(changed(), ElementsAre("unknown"));
+}
+
+TEST_P(SecondChecks, TheLimitCountsTheUsersThatAChangeDoesNotName) {
+  const std::string pattern = " ~" + std::string(32'000, 'k');
+  for (int number = 0; number < 130; ++number)
+    change("SET user" + std::to_string(number) + pattern);
+  EXPECT_THAT(change_users(run, "SET carl" + pattern), StartsWith("-OOM"));
+  change("SET user0 resetkeys" + pattern);
+  change("REMOVE user1");
+  change("SET carl" + pattern);
+}
+
 TEST_P(SecondChecks, RefuseOnlyTheUserThatWasRemoved) {
   change("REMOVE anna");
   EXPECT_THAT(send(kAnna, set_), StartsWith("(error) NOAUTH"));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/feature_level.h"
 #include "command/acl/shared_password.h"
 #include "command/acl/user.h"
@@ -14,13 +15,35 @@
 namespace kvorum::command::acl {
 namespace {
 
-// Each change makes every client loop read all of them.
+// Every client loop has a copy of all of them.
 constexpr size_t kUsersMax = 10'000;
 constexpr size_t kUsersBytesMax = 4 << 20;
 
 std::string user_row(std::string_view name) {
   return std::string(kAfterBodies).append("U").append(name);
 }
+
+struct UsersSize {
+  uint64_t users = 0;
+  uint64_t bytes = 0;
+
+  static std::string row() { return std::string(kAfterBodies).append("V="); }
+  static UsersSize of(const StoredUsers& users) {
+    UsersSize size{users.size()};
+    for (const auto& [name, user] : users) size.bytes += user.size();
+    return size;
+  }
+  static UsersSize read(storage::View& view) {
+    const std::optional<std::string_view> stored = view.element(row());
+    if (!stored) return of(read_users(view));
+    ByteReader reader(*stored);
+    return {reader.varint(), reader.varint()};
+  }
+  void write(Keyspace& keys) const {
+    if (!keys.feature_level().has_user_summaries()) return;
+    keys.put_element(row(), Joined(NumberBytes::varint(users), NumberBytes::varint(bytes)));
+  }
+};
 
 // The stored user of this name, or a new one.
 User user_named(Keyspace& keys, const StoredUsers& users, std::string_view name) {
@@ -86,7 +109,7 @@ void store_password(Keyspace& keys, const SharedPassword& password, const Stored
 void hear_password(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   const std::optional<PasswordReport> report = decode_password_report(args[2]);
   if (!report) return reply.error("ERR malformed report of a password");
-  const StoredUsers users = read_users(keys.view());
+  const StoredUsers users = read_users(keys.view(), {});
   SharedPassword password = SharedPassword::read(keys.view());
   password.hear(*report, *keys.view().applied_state().configuration, needs_no_login(users),
                 keys.now());
@@ -111,11 +134,15 @@ void audit_users(AuditRecorder& audit, StoredUsers before, const StoredUsers& us
   }
 }
 
+// Both may leave out users that do not change.
 Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& users,
                    bool are_configured) {
-  size_t bytes = 0;
-  for (const auto& [name, user] : users) bytes += user.size();
-  if (users.size() > kUsersMax || bytes > kUsersBytesMax) {
+  const UsersSize removed = UsersSize::of(before);
+  const UsersSize added = UsersSize::of(users);
+  UsersSize all = UsersSize::read(keys.view());
+  all.users += added.users - removed.users;
+  all.bytes += added.bytes - removed.bytes;
+  if (all.users > kUsersMax || all.bytes > kUsersBytesMax) {
     return fail("OOM there may be {} users with {} bytes: remove some with ACL DELUSER", kUsersMax,
                 kUsersBytesMax);
   }
@@ -126,6 +153,7 @@ Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers&
     const auto old = before.find(name);
     if (old == before.end() || old->second != user) keys.put_element(user_row(name), user);
   }
+  if (before != users) all.write(keys);
   count_change_of_users(keys, before, users, are_configured);
   return ok();
 }
@@ -133,7 +161,9 @@ Status store_users(Keyspace& keys, const StoredUsers& before, const StoredUsers&
 void change_users(Keyspace& keys, Args args, resp::ReplyWriter& reply) {
   const std::string_view change = args[1];
   if (change == "PASSWORD") return hear_password(keys, args, reply);
-  const StoredUsers before = read_users(keys.view());
+  const StoredUsers before = change == "SET"      ? read_users(keys.view(), args.subspan(2, 1))
+                             : change == "REMOVE" ? read_users(keys.view(), args.subspan(2))
+                                                  : read_users(keys.view());
   const bool replaces = change == "REPLACE" || (change == "INITIAL" && before.empty());
   StoredUsers users = replaces ? StoredUsers() : before;
   users.emplace(kDefaultUser, encode(open_user()));
@@ -190,6 +220,16 @@ StoredUsers read_users(storage::View& view) {
   return users;
 }
 
+StoredUsers read_users(storage::View& view, Args names) {
+  StoredUsers users;
+  const auto add = [&](std::string_view name) {
+    if (const auto user = view.element(user_row(name))) users.emplace(name, *user);
+  };
+  add(kDefaultUser);
+  std::ranges::for_each(names, add);
+  return users;
+}
+
 bool needs_no_login(const StoredUsers& users) {
   const User user = default_user(users);
   return user.enabled && user.any_password;
@@ -217,7 +257,7 @@ Status store_configured_users(Keyspace& keys, const StoredUsers& users) {
 void store_shared_password(Keyspace& keys, const PasswordHashes& hashes, bool by_command) {
   SharedPassword password = SharedPassword::read(keys.view());
   password.set(hashes, by_command ? keys.now() : 0);
-  store_password(keys, password, read_users(keys.view()));
+  store_password(keys, password, read_users(keys.view(), {}));
 }
 
 std::span<const CommandSpec> stored_user_commands() {

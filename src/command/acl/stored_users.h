@@ -5,6 +5,9 @@
 //   USERS PASSWORD report      see shared_password.h
 //
 // INITIAL only applies if there never were any. From then on there is at least the default user.
+//
+//   row = kAfterBodies "U" name -> user
+//       | kAfterBodies "V="     -> users:varint bytes:varint      of all; from feature level 12
 #pragma once
 
 #include <map>
@@ -24,6 +27,8 @@ inline constexpr FeatureLevel kDatabaseRules = first_level_with(&FeatureLevel::h
 // By name; see decode_user().
 using StoredUsers = std::map<std::string, std::string, std::less<>>;
 StoredUsers read_users(storage::View& view);
+// Only those of `names` that exist, and the default user.
+StoredUsers read_users(storage::View& view, Args names);
 // By the rules of the default user alone, without the shared password.
 bool needs_no_login(const StoredUsers& users);
 // The default user always exists, and comes with the shared password.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -43,6 +44,22 @@ void put_versions(Keyspace& keys, std::string_view name, const UserVersions& ver
   writer.varint(versions.created);
   writer.varint(versions.rules);
   keys.put_element(versions_row(name), value);
+}
+
+std::string changed_names_row(uint64_t version) {
+  return std::string(kUsersVersionRow).append("#").append(1, static_cast<char>(version));
+}
+
+void put_changed_names(Keyspace& keys, uint64_t version, const StoredUsers& before,
+                       const StoredUsers& after) {
+  constexpr size_t kRowBytesMax = 4096;
+  StoredUsers changed;
+  std::ranges::set_symmetric_difference(before, after, std::inserter(changed, changed.end()));
+  std::string row;
+  ByteWriter writer(row);
+  writer.varint(version);
+  for (const auto& [name, user] : changed) writer.string(name);
+  if (row.size() <= kRowBytesMax) keys.put_element(changed_names_row(version), row);
 }
 
 std::string rules_without_logins(std::string_view stored) {
@@ -103,10 +120,22 @@ uint64_t users_version(storage::View& view) {
   return row ? ByteReader(*row).varint() : 0;
 }
 
+std::optional<std::vector<std::string>> users_changed_after(storage::View& view, uint64_t version) {
+  const uint64_t newest = users_version(view);
+  std::vector<std::string> names;
+  while (version != newest) {
+    ByteReader row(view.element(changed_names_row(++version)).value_or(""));
+    if (row.varint() != version) return std::nullopt;
+    while (row.ok() && !row.rest().empty()) names.emplace_back(row.string());
+  }
+  return names;
+}
+
 void count_change_of_users(Keyspace& keys, const StoredUsers& before, const StoredUsers& after,
                            bool are_configured) {
   if (!keys.feature_level().has_users_versions() || before == after) return;
   const uint64_t version = raise_users_version(keys);
+  if (keys.feature_level().has_user_summaries()) put_changed_names(keys, version, before, after);
   for (const auto& [name, user] : before) {
     const std::string row = versions_row(name);
     if (!after.contains(name) && keys.view().element(row)) keys.erase_element(row);

@@ -6,10 +6,13 @@
 //       | kAfterBodies "V:" name  -> created:varint rules:varint
 //                                    the versions that created the user and last changed what it
 //                                    may do; both are 0 without the row
+//       | kAfterBodies "V#" version:u8 -> version:varint name:string*
+//                                    a ring, from feature level 12: whom that version has changed
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,6 +26,10 @@
 namespace kvorum::command::acl {
 
 uint64_t users_version(storage::View& view);
+
+// The users that were added, changed or removed after `version`, perhaps repeated. nullopt: the
+// state no longer knows, or they are many.
+std::optional<std::vector<std::string>> users_changed_after(storage::View& view, uint64_t version);
 
 // Call this for each change of the stored users. Configured users may have logged in before they
 // were stored.

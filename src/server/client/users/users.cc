@@ -79,11 +79,19 @@ void Users::refresh() {
       shares == shares_password_ && loop_.config().server.requirepass == requirepass_) {
     return;
   }
+  // Then the accounts are made of the stored users alone, and only what has changed is read.
+  const bool follows_state = reported_ == ReportForm::kOneCommand && !preliminary_ && !joining &&
+                             shares && shares_password_;
+  const uint64_t known_version = users_version_;
+  std::optional<std::vector<std::string>> changed;
   acl::StoredUsers stored;
   acl::SharedPassword password;
   command::Settings pending;
   parts_.reader.look_at_shared([&](storage::View& view) {
-    stored = acl::read_users(view);
+    if (follows_state) changed = acl::users_changed_after(view, known_version);
+    stored = changed ? acl::read_users(
+                           view, std::vector<std::string_view>(changed->begin(), changed->end()))
+                     : acl::read_users(view);
     password = acl::SharedPassword::read(view);
     pending = parts_.cluster.settings().pending(view);
     users_version_ = acl::users_version(view);
@@ -97,12 +105,11 @@ void Users::refresh() {
       has_only_own ? loop_.node.initial_users : command::changed_users(std::move(stored), pending);
   follow_password(std::move(password), pending, acl::needs_no_login(stored));
   stored.emplace(acl::kDefaultUser, acl::encode(acl::open_user()));
-  std::erase_if(accounts_,
-                [&stored](const auto& account) { return !stored.contains(account.first); });
-  for (const auto& [name, user] : stored) {
-    if (name == acl::kDefaultUser || stored_[name] != user) accounts_[name] = make_account(user);
+  if (!changed) {
+    changed.emplace();
+    for (const auto& [name, user] : stored_) changed->push_back(name);
   }
-  stored_ = std::move(stored);
+  update_accounts(*changed, std::move(stored));
   const Account& stranger = *find(acl::kDefaultUser);
   if (loop_.number == 0) {
     loop_.node.peers.set_users_required(!stranger.is_open() || stranger.restricted() != nullptr ||
@@ -113,6 +120,19 @@ void Users::refresh() {
   update_sessions(by_cluster);
   logins_.follow(version);
   preliminary_ = joining;
+}
+
+void Users::update_accounts(const std::vector<std::string>& outdated, acl::StoredUsers current) {
+  for (const std::string& name : outdated) {
+    if (current.contains(name)) continue;
+    accounts_.erase(name);
+    stored_.erase(name);
+  }
+  for (auto& [name, user] : current) {
+    std::string& known = stored_[name];
+    if (name == acl::kDefaultUser || known != user) accounts_[name] = make_account(user);
+    known = std::move(user);
+  }
 }
 
 void Users::follow_password(acl::SharedPassword stored, const command::Settings& pending,

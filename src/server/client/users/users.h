@@ -94,6 +94,8 @@ class Users {
  private:
   static void forget_login(Session& session);
   std::shared_ptr<const Account> make_account(std::string_view stored) const;
+  // Those of `outdated` that `current` lacks are removed.
+  void update_accounts(const std::vector<std::string>& outdated, command::acl::StoredUsers current);
   void apply_options(command::acl::User& user) const;
   // `by_cluster`: the replicated state has changed, and not only an option of this node.
   void update_sessions(bool by_cluster);
