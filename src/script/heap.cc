@@ -54,16 +54,22 @@ uint64_t Heap::used_bytes() const {
   return head().used_bytes;
 }
 
-std::string Heap::image() const {
+std::string_view Heap::bytes() {
+  for (SizeClass each = class_of(1); each.bytes < head().end; each = class_of(each.bytes + 1)) {
+    for (uint32_t offset = head().first_free[each.number]; offset != 0;) {
+      std::memset(base_ + offset + sizeof(offset), 0, each.bytes - sizeof(offset));
+      std::memcpy(&offset, base_ + offset, sizeof(offset));
+    }
+  }
   return {base_, head().end};
 }
 
-void Heap::restore(std::string_view image, const CostModel& cost_model, uint64_t bytes_max,
+void Heap::restore(const Image& image, const CostModel& cost_model, uint64_t bytes_max,
                    bool may_starve) {
   may_starve_ = may_starve;
   starved_ = false;
   if (image.size() > area_.bytes()) area_.grow(image.size());
-  std::memcpy(base_, image.data(), image.size());
+  image.copy_to(base_);
   used_bytes_max_ = used_bytes() + std::min(bytes_max, cost_model.used_bytes_max);
   end_max_ = std::min(cost_model.heap_bytes_max, kWasteMax * used_bytes_max_);
 }

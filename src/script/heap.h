@@ -5,11 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 #include "base/growing_area.h"
 #include "script/cost_model.h"
+#include "script/image.h"
 
 namespace kvorum::script {
 
@@ -22,11 +22,12 @@ class Heap {
   const char* base() const { return base_; }
   // Releases all blocks, to begin another Lua state.
   void clear();
-  // Only valid for this heap.
-  std::string image() const;
+  // For an image, which is only valid for this heap. Wipes the free blocks, so that images differ
+  // less.
+  std::string_view bytes();
   // From here on, the blocks in use may grow by `bytes_max`. With `may_starve`, resize() also fails
   // if the system has no memory. That differs between nodes, so a log entry must not allow it.
-  void restore(std::string_view image, const CostModel& cost_model, uint64_t bytes_max,
+  void restore(const Image& image, const CostModel& cost_model, uint64_t bytes_max,
                bool may_starve = false);
   // Returns memory to the system if much was used. The next call must be restore().
   void trim();

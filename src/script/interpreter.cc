@@ -150,8 +150,10 @@ void Interpreter::open(const CostModel& cost_model) {
     prepare_image(lua_, heap_);
   });
   CHECK(stopped == Stop::kNone);
-  first_image_ = heap_.image();
+  first_image_ = typical_image_ = Image(heap_.bytes());
   first_cost_model_ = &cost_model;
+  CHECK(build(cost_model, ProgramKind::kScript, "return redis.call('GET', KEYS[1])").has_value());
+  typical_image_ = Image(heap_.bytes());
 }
 
 Interpreter::~Interpreter() {
@@ -176,16 +178,22 @@ Result<const Program*> Interpreter::compile(const CostModel& cost_model, Program
   heap_.trim();
   if (!program) return tl::unexpected(program.error());
   if (const auto twin = by_digest_.find(digest); twin != by_digest_.end()) forget(twin->second);
-  cached_bytes_ += program->image.size() + source.size();
+  Cached cached{std::string(digest), std::string(source), std::move(*program)};
+  cached_bytes_ += cached.bytes();
   while (cached_bytes_ > cached_bytes_max() && !programs_.empty())
     forget(std::prev(programs_.end()));
-  programs_.push_front({std::string(digest), std::string(source), std::move(*program)});
+  programs_.push_front(std::move(cached));
   by_digest_.emplace(programs_.front().digest, programs_.begin());
   return &programs_.front().program;
 }
 
+size_t Interpreter::Cached::bytes() const {
+  constexpr size_t kOverheadBytes = 512;
+  return kOverheadBytes + program.image.unshared_bytes() + source.size();
+}
+
 void Interpreter::forget(std::list<Cached>::iterator cached) {
-  cached_bytes_ -= cached->program.image.size() + cached->source.size();
+  cached_bytes_ -= cached->bytes();
   by_digest_.erase(cached->digest);
   programs_.erase(cached);
 }
@@ -215,7 +223,7 @@ Result<Program> Interpreter::build(const CostModel& cost_model, ProgramKind kind
                 cost_model.compile_steps_max, cost_model.compile_bytes_max);
   }
   if (error != nullptr) return fail("{}", error);
-  program.image = heap_.image();
+  program.image = Image(heap_.bytes(), typical_image_);
   program.steps = meter.steps_taken();
   return program;
 }

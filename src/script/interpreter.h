@@ -53,6 +53,8 @@ class Interpreter {
     std::string digest;
     std::string source;
     Program program;
+
+    size_t bytes() const;
   };
 
   Interpreter();
@@ -64,7 +66,9 @@ class Interpreter {
 
   Heap heap_;
   lua_State* lua_ = nullptr;  // the same in all images
-  std::string first_image_;
+  Image first_image_;
+  // That of a short script, which resembles the others more: a collection marks every object.
+  Image typical_image_;
   const CostModel* first_cost_model_ = nullptr;  // that of first_image_
   std::list<Cached> programs_;                   // the most recently used one first
   std::unordered_map<std::string_view, std::list<Cached>::iterator> by_digest_;

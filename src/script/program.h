@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "command/parse.h"
 #include "script/cost_model.h"
+#include "script/image.h"
 
 namespace kvorum::script {
 
@@ -41,8 +42,8 @@ struct Program {
   const CostModel* cost_model = nullptr;  // it only runs under this one
   std::string name;                       // of a library
   std::vector<Function> functions;        // a script is one function without a name
-  std::string image;                      // see Heap
-  uint64_t steps = 0;                     // that it took to compile
+  Image image;
+  uint64_t steps = 0;  // that it took to compile
 
   // Ignores case. Null if there is none.
   const Function* find(std::string_view function) const;
