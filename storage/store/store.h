@@ -287,6 +287,9 @@ class Reader {
   virtual bool consistent() const { return true; }
   // Any thread: from now on, walks end early. For a reader that is no longer needed.
   virtual void interrupt() {}
+  // From now on, walks end early once they have stepped over so many removed rows together. Returns
+  // how much of the previous limit was left. At 0, the caller has to read again elsewhere.
+  virtual uint64_t limit_removed_rows(uint64_t rows) { return rows; }
 };
 
 // Owned by the applier. One transaction at a time. begin() pauses while write-backs are behind.

@@ -123,7 +123,12 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   const size_t rows_max = set_.has_room() ? kMissedRowsMax : kMissedRowsWhenFull;
   for (; stored.valid() && (end == nullptr || before(stored.key(), end->key())); stored.advance()) {
     if (!goes_on() || !stored.key().starts_with(walk.prefix)) return false;
-    if (table.is_erased(stored.key())) continue;
+    if (table.is_erased(stored.key())) {
+      if (removed_rows_left_ > 0 && --removed_rows_left_ > 0) continue;
+      misses_.clear();  // loading them would step over the same rows
+      missed_rows_ = 0;
+      return false;
+    }
     const std::string_view value = stored.value();
     if (!consistent()) return false;  // the row may be gone, and then `value` is not a row
     if (walk.miss && !is_worth_loading(value)) {

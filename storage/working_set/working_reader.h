@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/working_set/table_view.h"
@@ -35,6 +36,9 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
   void end() override;
   bool consistent() const override;
   void interrupt() override { interrupted_.store(true, std::memory_order_relaxed); }
+  uint64_t limit_removed_rows(uint64_t rows) override {
+    return std::exchange(removed_rows_left_, rows);
+  }
   const AppliedState& applied_state() override { return version_->state; }
 
  private:
@@ -84,6 +88,7 @@ class WorkingReader final : public Reader, public TableView<View, WorkingReader>
   bool has_near_ = false;
   TreeCursor near_;  // at the element that this view has looked up last
   uint32_t steps_ = 0;
+  uint64_t removed_rows_left_ = UINT64_MAX;
   std::atomic<bool> interrupted_{false};
   std::vector<WorkingSet::Miss> misses_;
   size_t missed_rows_ = 0;  // of `misses_`

@@ -51,6 +51,14 @@ class LocalReader {
       finish_turn();  // the version is published before the applied index
     } while (!look([&read](const command::DataView& data) { read(data.rows()); }));
   }
+  // Within look(). False if `read` had to step over very many removed rows, and was cut short.
+  template <class Read>
+  [[nodiscard]] bool briefly(const Read& read) {
+    constexpr uint64_t kRemovedRowsMax = 4096;
+    reader_->limit_removed_rows(kRemovedRowsMax);
+    read();
+    return reader_->limit_removed_rows(UINT64_MAX) > 0;
+  }
   const storage::Reader& reader() const { return *reader_; }
   // Grows whenever somebody asks for a view.
   uint64_t uses() const { return uses_; }

@@ -57,6 +57,34 @@ TEST_F(WorkingSetTest, LoadsABlockAndNotAWholeCollection) {
   EXPECT_EQ(backing_.rows_read(), read);
 }
 
+TEST_F(WorkingSetTest, AViewStepsOverNoMoreRemovedRowsThanItsLimit) {
+  open(64 * kMiB);
+  write([](Transaction& t) { put_rows(t, 0, 5000, 8); });
+  write_back_and_tidy();
+  open(0);  // memory forgets that the gap is empty
+  write([](Transaction& t) {
+    for (int i = 0; i < 4999; ++i) t.erase_element(numbered(i));
+  });
+  while (set_->tidy()) {
+  }
+  const auto first_row = [this](uint64_t limit) {
+    std::string first;
+    reader_->limit_removed_rows(limit);
+    reader_->begin().for_each_element("row", [&first](std::string_view key, std::string_view) {
+      first = key;
+      return false;
+    });
+    reader_->end();
+    return first;
+  };
+  const uint64_t read = backing_.rows_read();
+  EXPECT_EQ(first_row(100), "");
+  EXPECT_LT(backing_.rows_read() - read, 200U);
+  EXPECT_EQ(reader_->limit_removed_rows(0), 0U);
+  EXPECT_EQ(first_row(6000), numbered(4999));
+  EXPECT_GT(reader_->limit_removed_rows(0), 0U);
+}
+
 // The backing keeps the rows that were popped until the next write-back.
 TEST_F(WorkingSetTest, PopsFromAStoredQueueInLinearTime) {
   constexpr int kRows = 5000;

@@ -37,9 +37,8 @@ class ShortReads {
       command::Keyspace keys(view, reader_.now(answers_.lap()), splitmix64(random_),
                              misses_.begin());
       set_limits(keys, session);
-      read(keys);
+      too_long = !reader_.briefly([&] { read(keys); }) || keys.out_of_steps();
       budget_.count(keys);
-      too_long = keys.out_of_steps();
     });
     return too_long ? Looked::kTooLong : whole ? Looked::kWhole : Looked::kViewLost;
   }
