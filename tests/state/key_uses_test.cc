@@ -42,6 +42,33 @@ TEST_F(KeyUsesTest, CountsLogarithmicallyAndDecaysByTheMinute) {
   EXPECT_FALSE(uses_.use_of(id(1), now_).is_known);
 }
 
+TEST_F(KeyUsesTest, RecallsItsKeysInATableOfAnySize) {
+  constexpr uint64_t kKeys = 1000;
+  uses_.follow(rules_, 50'000, now_);
+  for (uint64_t key = 0; key < kKeys; ++key) read(key, static_cast<int>(key % 50) + 1);
+  const std::string memory = uses_.memory();
+  const auto recall = [](KeyUses& uses, std::string_view rest) {
+    uses.recall(rest.size(), [&rest](std::span<char> next) {
+      rest.remove_prefix(rest.copy(next.data(), next.size()));
+      return true;
+    });
+  };
+  for (const uint64_t bytes_max : {0U, 1U << 30}) {
+    KeyUses later;
+    later.set_bytes_max(bytes_max);
+    recall(later, std::string_view(memory).substr(1));
+    EXPECT_FALSE(later.use_of(id(0), now_).is_known) << "the memory is cut";
+    recall(later, memory);
+    later.follow(rules_, 200'000, now_);
+    for (uint64_t key = 0; key < kKeys; ++key) {
+      const KeyUses::Use use = later.use_of(id(key), now_ + 800);
+      ASSERT_EQ(use.frequency, uses_.use_of(id(key), now_).frequency) << key;
+      ASSERT_EQ(use.idle_ms, 800U) << key;
+    }
+  }
+  EXPECT_EQ(KeyUses().memory(), "");
+}
+
 TEST_F(KeyUsesTest, RemembersItsKeysAsItGrows) {
   constexpr uint64_t kKeys = 50'000;
   for (uint64_t key = 0; key < kKeys; ++key) {

@@ -33,6 +33,7 @@ namespace kvorum::server {
 //                     was given up, or the folder is an old copy: why it must not run
 //   <data>/promise    checked lines: for how long a run may have promised to defend a leader
 //   <data>/lag        checked lines, if any: by how much the cluster time was behind the clock
+//   <data>/key-uses   if a database has an eviction policy: stored_key_uses.h; it may be removed
 //   <data>/loading    empty, from before `identity` until the files of Redis are loaded
 //   <data>/redis-files   checked lines, in place of Redis: server/rdb/redis_files_record.h
 //   <data>/configured-users   text, if any: server/settings/earlier_reports.cc

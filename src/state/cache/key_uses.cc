@@ -79,23 +79,25 @@ void KeyUses::follow(const CacheRules& rules, uint64_t keys, UnixMillis now) {
     }
   }
   add(~own | bit_of(kDatabasesMax), rules.shared_limit().policy);
-  if (writes != 0 && buckets_.load(kRelaxed) == 0) {
-    began_at_.store(now, kRelaxed);
-    news_ = std::make_unique<Slot[]>(kNewsMax);
-    segments_[0] = std::make_unique<Bucket[]>(kFirstSegmentBuckets);
-    buckets_.store(kFirstSegmentBuckets, std::memory_order_release);
+  if (writes != 0 && buckets_.load(kRelaxed) == 0) make_table(now);
+  while (writes != 0 && keys > buckets_.load(kRelaxed) * kSlotsInBucket / 2 && grow()) {
   }
-  const auto is_too_small = [&](uint64_t buckets) {
-    return keys > buckets * kSlotsInBucket / 2 && segments_.back() == nullptr &&
-           2 * buckets * sizeof(Bucket) <= bytes_max_.load(kRelaxed);
-  };
-  while (writes != 0 && is_too_small(buckets_.load(kRelaxed))) grow();
   if (reads != reads_.load(kRelaxed)) reads_.store(reads);
   if (writes != writes_.load(kRelaxed)) writes_.store(writes);
 }
 
-void KeyUses::grow() {
+void KeyUses::make_table(UnixMillis now) {
+  began_at_.store(now, kRelaxed);
+  news_ = std::make_unique<Slot[]>(kNewsMax);
+  segments_[0] = std::make_unique<Bucket[]>(kFirstSegmentBuckets);
+  buckets_.store(kFirstSegmentBuckets, std::memory_order_release);
+}
+
+bool KeyUses::grow() {
   const uint64_t buckets = buckets_.load(kRelaxed);
+  if (segments_.back() != nullptr || 2 * buckets * sizeof(Bucket) > bytes_max_.load(kRelaxed)) {
+    return false;
+  }
   const int segment = std::countr_zero(buckets) - kFirstSegmentBits + 1;
   const auto& added = segments_[static_cast<size_t>(segment)] = std::make_unique<Bucket[]>(buckets);
   for (uint64_t number = 0; number < buckets; ++number) {
@@ -108,6 +110,7 @@ void KeyUses::grow() {
     }
   }
   buckets_.store(2 * buckets, std::memory_order_release);
+  return true;
 }
 
 KeyUses::Bucket& KeyUses::bucket_at(uint64_t number) const {
@@ -202,6 +205,40 @@ KeyUses::Use KeyUses::use_of(Id id, UnixMillis now) const {
   const UnixMillis began_at = began_at_.load(kRelaxed);
   const uint64_t idle_ms = began_at == 0 ? 0 : now - std::min(now, began_at);
   return {idle_ms, decayed(kNewKeyFrequency, idle_ms, now), false};
+}
+
+std::string KeyUses::memory() const {
+  std::string bytes;
+  if (!notes_any()) return bytes;
+  const uint64_t buckets = buckets_.load(std::memory_order_acquire);
+  bytes.reserve(sizeof(UnixMillis) + buckets * sizeof(Bucket));
+  ByteWriter writer(bytes);
+  writer.u64_le(began_at_.load(kRelaxed));
+  for (uint64_t number = 0; number < buckets; ++number) {
+    for (const Slot& slot : bucket_at(number).slots) writer.u64_le(slot.load(kRelaxed));
+  }
+  return bytes;
+}
+
+// Any bytes are valid slots. If the table has to be smaller now, several buckets become one.
+void KeyUses::recall(uint64_t memory_bytes, FunctionRef<bool(std::span<char> next)> read) {
+  const uint64_t saved = memory_bytes / sizeof(Bucket);
+  const bool is_whole = memory_bytes % sizeof(Bucket) == sizeof(UnixMillis) &&
+                        std::has_single_bit(saved) && saved >= kFirstSegmentBuckets;
+  std::string part(sizeof(UnixMillis), '\0');
+  if (!is_whole || !read(part)) return;
+  make_table(get_u64_le(part.data()));
+  while (buckets_.load(kRelaxed) < saved && grow()) {
+  }
+  part.resize(kFirstSegmentBuckets * sizeof(Bucket));
+  for (uint64_t first = 0; first < saved && read(part); first += kFirstSegmentBuckets) {
+    for (size_t at = 0; at < part.size(); at += sizeof(Slot)) {
+      auto& slots = bucket_at((first + at / sizeof(Bucket)) % buckets_.load(kRelaxed)).slots;
+      const auto free =
+          std::ranges::find_if(slots, [](const Slot& slot) { return slot.load(kRelaxed) == 0; });
+      if (free != slots.end()) free->store(get_u64_le(&part[at]), kRelaxed);
+    }
+  }
 }
 
 std::string KeyUses::take_news(size_t reads_max) {

@@ -13,10 +13,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 
 namespace kvorum::command {
 
@@ -56,6 +58,12 @@ class KeyUses {
   void set(Id id, UnixMillis now, uint64_t idle_s, std::optional<uint8_t> frequency);
   Use use_of(Id id, UnixMillis now) const;
 
+  // For a restart; empty if no database has a policy. recall() comes before other threads.
+  //   memory = began_at:u64le (slot:u64le)*      the slots of all buckets
+  std::string memory() const;
+  // `read` fills its argument with the next bytes, or returns false.
+  void recall(uint64_t memory_bytes, FunctionRef<bool(std::span<char> next)> read);
+
   // The reads that the other members have not heard of. One thread may take them. If it is late,
   // the oldest are lost.
   //   news = (id:u64le)*      the lowest bit says that the frequency has grown
@@ -78,7 +86,9 @@ class KeyUses {
     return (databases.load(std::memory_order_acquire) & bit_of(database)) != 0;
   }
 
-  void grow();
+  void make_table(UnixMillis now);
+  // False if it may not.
+  bool grow();
   Bucket& bucket_at(uint64_t number) const;
   // Null before the table exists.
   Bucket* bucket_of(Id id) const;

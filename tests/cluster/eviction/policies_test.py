@@ -94,6 +94,17 @@ class Order(caches.Case):
             left.append(client.call("EXISTS", *popular))
         self.assertEqual(left, [20, 0])
 
+    def test_popular_keys_stay_popular_after_a_planned_restart(self):
+        limits = "1:allkeys-lfu:256kb"
+        server = self.start("--cache.databases", limits, "--cache.lfu-decay-minutes", 0)
+        client = self.connect(server)
+        popular = write(client, names("popular", 20))
+        client.call("MGET", *popular)
+        self.assertEqual(server.stop(), 0)
+        client = self.connect(server.start())
+        trickle(client, names("scanned", 2500), name="db1")
+        self.assertEqual(client.call("EXISTS", *popular), 20)
+
     def test_a_cache_without_evictable_keys_refuses_what_adds_data(self):
         for policy in (each for each in POLICIES if each.startswith("volatile")):
             with self.subTest(policy):
