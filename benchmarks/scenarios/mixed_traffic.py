@@ -25,6 +25,7 @@ class Mix:
     fills: list[Fill]
     keys: int = KEYS
     ioredis: bool = False
+    is_default: bool = True
 
     def suits_waitaof(self) -> bool:
         """A peer stalls whenever all of its connections wait, as a few of them mostly do."""
@@ -78,6 +79,15 @@ def large_sets() -> list[Mix]:
     return [
         mix("set-4k", "SET of 4 KiB", 4096, 50, 4, KEYS),
         mix("set-100k", "SET of 100 KB", 100_000, 10, 1, LARGE_VALUES),
+    ]
+
+
+def lone_sets() -> list[Mix]:
+    """On a slow disk, these show how many clients share a sync."""
+    step, about = f"SET key:<u> {VALUE} => +OK", "one SET at a time"
+    return [
+        Mix(f"{count}-sets", about, step, count, 1, strings(VALUE), is_default=False)
+        for count in (4, 16, 50)
     ]
 
 
@@ -159,6 +169,6 @@ def applications() -> list[Mix]:
 
 MIXES = {
     mix.name: mix
-    for group in (synthetic(), large_sets(), [ranking(), geo()], applications())
+    for group in (synthetic(), large_sets(), [ranking(), geo()], applications(), lone_sets())
     for mix in group
 }
