@@ -1,5 +1,6 @@
 #include "base/shared_host.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvorum {
@@ -17,18 +18,24 @@ SharedHost::SharedHost(std::string name) : thread_(std::move(name), Pace::kEqual
 }
 
 Stage& SharedHost::helper(Help help) {
-  help_.emplace(std::move(help));
-  return helper_;
+  last_poster_.store(&helpers_.emplace_back(*this, std::move(help)));
+  return helpers_.back();
 }
 
 void SharedHost::wake() {
   if (pending_.fetch_add(1) != 0) return;
-  const std::thread::id helper = helper_thread_.load(std::memory_order_relaxed);
-  if (helper == std::thread::id()) return hand_to_thread();
-  const bool by_helper = helper == std::this_thread::get_id();
-  if ((!by_helper && !help_->awaited()) || !help_->is_short()) return hand_to_thread();
-  helper_owes_.store(true);
-  if (!by_helper) help_->waker.wake();
+  const auto poster = std::ranges::find_if(helpers_, [](const Helper& each) {
+    return each.thread.load(std::memory_order_relaxed) == std::this_thread::get_id();
+  });
+  const bool by_helper = poster != helpers_.end();
+  Helper* const helper = by_helper ? &*poster : last_poster_.load();
+  if (by_helper) last_poster_.store(helper);
+  const bool has_begun = helper != nullptr && helper->thread.load() != std::thread::id();
+  if (!has_begun || (!by_helper && !helper->help.awaited()) || !helper->help.is_short()) {
+    return hand_to_thread();
+  }
+  helper->owes.store(true);
+  if (!by_helper) helper->help.waker.wake();
 }
 
 void SharedHost::hand_to_thread() {
@@ -53,25 +60,27 @@ bool SharedHost::run_owed_by_thread() {
   return true;
 }
 
-bool SharedHost::run_owed_by_helper() {
-  if (!helper_owes_.load()) {
-    helper_thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+bool SharedHost::run_owed_by(Helper& helper) {
+  if (!helper.owes.load()) {
+    helper.thread.store(std::this_thread::get_id(), std::memory_order_relaxed);
     return false;
   }
-  helper_owes_.store(false);
+  helper.owes.store(false);
   unsigned served = 1;
   for (int round = 0; round < kHelperRoundsMax; ++round) {
     for (Stage* stage : stages_) stage->drain_briefly();
     served = pending_.fetch_sub(served) - served;
     if (served == 0) return true;
-    if (!help_->is_short()) break;
+    if (!helper.help.is_short()) break;
   }
   hand_to_thread();
   return true;
 }
 
 void SharedHost::stop() {
-  if (helper_owes_.exchange(false)) hand_to_thread();
+  for (Helper& helper : helpers_) {
+    if (helper.owes.exchange(false)) hand_to_thread();
+  }
   thread_.stop();
 }
 

@@ -1,13 +1,14 @@
-// SharedHost: a thread for stages that another thread, the helper, may run instead. If the work is
-// short and the helper posted it itself or sleeps until it is done, the helper runs the stages in
+// SharedHost: a thread for stages that other threads, the helpers, may run instead. If the work is
+// short and a helper posted it itself or sleeps until it is done, that helper runs the stages in
 // its own turn. This saves one or two context switches. Only one thread runs them at a time.
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
-#include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/stage_thread.h"
@@ -23,7 +24,7 @@ class SharedHost final : public Waker {
   // Before start(). Stages are drained in the order in which they were added, and must outlive the
   // thread.
   void host(Stage& stage) { stages_.push_back(&stage); }
-  // The helper thread, and questions that any thread may ask about it.
+  // A helper thread, and questions that any thread may ask about it.
   struct Help {
     Waker& waker;                    // wakes it
     std::function<bool()> is_short;  // true if the pending work is short
@@ -34,7 +35,7 @@ class SharedHost final : public Waker {
   Stage& helper(Help help);
 
   void start() { thread_.start(); }
-  // The helper must have stopped. Drains what has been posted so far, then joins.
+  // The helpers must have stopped. Drains what has been posted so far, then joins.
   void stop();
 
   // Any thread.
@@ -49,32 +50,30 @@ class SharedHost final : public Waker {
    private:
     SharedHost& host_;
   };
-  class Helper final : public Stage {
-   public:
-    explicit Helper(SharedHost& host) : host_(host) {}
-    bool drain() override { return host_.run_owed_by_helper(); }
+  struct Helper final : Stage {
+    Helper(SharedHost& owner, Help questions) : host(owner), help(std::move(questions)) {}
+    bool drain() override { return host.run_owed_by(*this); }
 
-   private:
-    SharedHost& host_;
+    SharedHost& host;
+    const Help help;
+    std::atomic<std::thread::id> thread{};
+    std::atomic<bool> owes{false};
   };
 
   bool run_owed_by_thread();
-  bool run_owed_by_helper();
+  bool run_owed_by(Helper& helper);
   bool drain_all();
   void hand_to_thread();
 
   StageThread thread_;
   Own own_{*this};
-  Helper helper_{*this};
-  std::optional<Help> help_;
+  std::deque<Helper> helpers_;
+  std::atomic<Helper*> last_poster_{nullptr};  // what others post is probably its outcome
   std::vector<Stage*> stages_;
   // The number of wakes not served yet. The thread that raises it from zero decides whether the
-  // thread or the helper serves them. Until it is zero again, exactly one of the two is
-  // responsible.
+  // thread or a helper serves them. Until it is zero again, exactly one of them is responsible.
   std::atomic<unsigned> pending_{0};
   std::atomic<bool> thread_owes_{false};
-  std::atomic<bool> helper_owes_{false};
-  std::atomic<std::thread::id> helper_thread_{};
 };
 
 }  // namespace kvorum

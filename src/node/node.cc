@@ -18,6 +18,7 @@
 #include "node/folder/damage_note.h"
 #include "node/folder/plain_file.h"
 #include "node/folder/recovered_log.h"
+#include "node/folder/stored_key_uses.h"
 #include "node/folder/stored_state.h"
 #include "node/peers/own_address.h"
 #include "node/ports/consul_port.h"
@@ -132,6 +133,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->open_audit_log(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
+  recall_key_uses(node->folder_.path(), node->state_.key_uses);
   node->settings_.check_with([raw = node.get()](const Config& wanted) {
     if (std::string why = too_many_clients(wanted); !why.empty()) return why;
     // This must be the last check, because it takes effect if it succeeds.
@@ -321,6 +323,7 @@ void Node::make_stages(raft::Recovered recovered, const replica::Incarnation& in
                                                      archive_thread_.waker());
   archive_thread_.host(*log_reader_);
   raft_->attach(*log_reader_);
+  raft_->attach([this](std::optional<Monotonic> time) { raft_alarm_.set(time); });
   backup_writer_ = std::make_unique<replica::BackupWriter>(
       *store_, clock_, state_, folder_.cluster(), backup_thread_.waker());
   backup_thread_.host(*backup_writer_);
@@ -362,10 +365,9 @@ void Node::make_loops() {
   peers_->on_loop_message([this](raft::NodeId from, peer::LoopMessage message) {
     loops_.from_peer(from, std::move(message));
   });
-  // With a single loop, all writes come from it. While the disk is fast, it also runs the stages of
-  // the write path itself.
-  if (loops_.size() == 1) {
-    ClientLoop& loop = loops_.loop(0);
+  // While the disk is fast, a loop runs the stages of the write path itself.
+  for (uint32_t number = 0; number < loops_.size(); ++number) {
+    ClientLoop& loop = loops_.loop(number);
     loop.events().host(write_host_.helper(
         {loop.events().waker(),
          [this] { return !state_.loading.active() && log_writer_->quick() && applier_->quick(); },
@@ -410,6 +412,7 @@ Status Node::run(bool handle_signals) {
   if (!pid_file) return tl::unexpected(pid_file.error());
   running_since_ = clock_.monotonic();
   measure_disk();  // a sole member logs its space budget before the first write
+  raft_alarm_.start([this] { raft_->post(replica::RaftStage::AlarmRang{}); });
   write_host_.start();
   snapshotter_thread_.start();
   long_reads_->start();
@@ -563,6 +566,7 @@ void Node::shut_down() {
   archive_thread_.stop();
   archive_feed_->close();
   long_reads_->stop();
+  raft_alarm_.stop();
   peers_->stop();
   // The next start replays the rest.
   replay_reader_.reset();
@@ -578,6 +582,9 @@ void Node::shut_down() {
   snapshotter_thread_.stop();
   backup_thread_.stop();
   write_last_redis_files();
+  if (ready_.load() && !state_.read_only.load()) {
+    save_key_uses(folder_.path(), state_.key_uses, *state_.spare_room);
+  }
   audit_.reset();
   note_restart();
   end_old_promises();

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/alarm.h"
 #include "base/clock.h"
 #include "base/result.h"
 #include "base/shared_host.h"
@@ -176,6 +177,7 @@ class Node {
   // The control loop, on the thread that calls run(): accepts connections, ticks, handles signals.
   net::EventLoop control_;
   InlineWaker raft_waker_;
+  Alarm raft_alarm_;
   SharedHost write_host_{"log-writer"};
   StageThread snapshotter_thread_{"snapshotter", Pace::kPolite};
   StageThread archive_thread_{"archive-feed"};

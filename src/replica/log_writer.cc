@@ -160,7 +160,7 @@ void LogWriter::finish() {
   const UnderWay written = *std::exchange(under_way_, std::nullopt);
   disk_keeps_waiting_.store(false, std::memory_order_relaxed);
   account(written);
-  raft_->post(RaftStage::Persisted{written.token});
+  raft_->post(RaftStage::Persisted{written.token, written.elapsed});
 }
 
 void LogWriter::finish_despite_full_disk() {

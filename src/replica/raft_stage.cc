@@ -93,7 +93,7 @@ bool RaftStage::drain() {
   grace_.advance();
   follow_leader();
   maintenance_.begin_to_lead();
-  writes_.send();
+  send_writes();
   users_.advance();
   const raft::Index applied(state_.applied_index.load());  // first, because it is published last
   administration_.know_users(state_.users.applied_version.load(),
@@ -115,6 +115,11 @@ bool RaftStage::drain() {
   polls_.advance();
   status_.publish();
   return true;
+}
+
+void RaftStage::send_writes() {
+  const std::optional<Monotonic> until = writes_.send();
+  if (std::exchange(alarm_, until) != until) set_alarm_(until);
 }
 
 void RaftStage::judge_patience() {
@@ -171,6 +176,10 @@ void RaftStage::handle(LoggedIn&) {
 }
 
 void RaftStage::handle(Persisted& message) {
+  if (message.sync && set_alarm_) {
+    sync_ns_.store(average_sync(sync_time(), *message.sync).count(), std::memory_order_relaxed);
+    writes_.set_sync(sync_time());
+  }
   large_.persisted(message.token);
   core_.persisted(message.token);
 }

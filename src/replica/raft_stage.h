@@ -4,7 +4,9 @@
 // InlineWaker).
 #pragma once
 
+#include <atomic>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -56,10 +58,17 @@ class RaftStage final : public Stage {
   void attach(LogWriter& log_writer, Applier& applier);
   // Without it, a member that falls behind during its snapshot gets another one.
   void attach(LogReader& log_reader) { log_reader_ = &log_reader; }
+  // `set_alarm` posts AlarmRang at that time, in place of an earlier setting. Without it, the stage
+  // makes no group commits.
+  using SetAlarm = std::function<void(std::optional<Monotonic> time)>;
+  void attach(SetAlarm set_alarm) { set_alarm_ = std::move(set_alarm); }
   // The proposers in the store at the start. Call this before the stage runs.
   void recall(std::span<const storage::Proposer> stored) { incarnations_.check_executed(stored); }
   // The same for its terms.
   void recall(TermHistory stored) { lost_entries_.recall(std::move(stored)); }
+
+  // For any thread. See average_sync(); 0 without an alarm.
+  Monotonic sync_time() const { return Monotonic(sync_ns_.load(std::memory_order_relaxed)); }
 
   // Messages. Any thread may post them.
 
@@ -97,6 +106,7 @@ class RaftStage final : public Stage {
   struct LoggedIn {};
   struct Persisted {
     raft::WriteToken token;
+    std::optional<Monotonic> sync = {};  // how long the disk took
   };
   // Everything up to `last` was executed; `proposers` is what the state machine remembers of all
   // nodes' batches.
@@ -145,6 +155,7 @@ class RaftStage final : public Stage {
   };
   // Time has passed. Posted by the owner of the tick timer; the stage asks its clock how much.
   struct Tick {};
+  struct AlarmRang {};
   // Runs `look` with the core's status, on the thread that runs the stage.
   struct Inspect {
     std::function<void(const raft::CoreStatus&)> look;
@@ -157,7 +168,7 @@ class RaftStage final : public Stage {
   using Message =
       std::variant<Propose, Read, Persisted, Applied, Checkpointed, Tick, Inspect, Act,
                    RaftStageOptions, FromPeer, Linked, Change, SnapshotSent, Install, Installed,
-                   NotInstalled, Checked, Withdraw, Receiving, EntriesRead, LoggedIn>;
+                   NotInstalled, Checked, Withdraw, Receiving, EntriesRead, LoggedIn, AlarmRang>;
   // Work that grows with the size of a batch is done here, before the stage gets the message. So it
   // only delays the caller.
   void post(Message message);
@@ -172,6 +183,7 @@ class RaftStage final : public Stage {
   void handle(Applied& message);
   void handle(Checkpointed& message);
   void handle(Tick& message);
+  void handle(AlarmRang& /*message*/) { alarm_.reset(); }
   void handle(Inspect& message);
   void handle(Act& message);
   void handle(RaftStageOptions& message);
@@ -200,6 +212,7 @@ class RaftStage final : public Stage {
   void set_options();
   void judge_patience();
   void follow_leader();
+  void send_writes();
   void executed(raft::EntryId last, std::vector<storage::Proposer> proposers);
   void perform(raft::Ready ready);
   void send_snapshot(raft::NodeId peer);
@@ -213,6 +226,9 @@ class RaftStage final : public Stage {
   LogWriter* log_writer_ = nullptr;
   LogReader* log_reader_ = nullptr;
   Applier* applier_ = nullptr;
+  SetAlarm set_alarm_;
+  std::optional<Monotonic> alarm_;
+  std::atomic<int64_t> sync_ns_{0};
   Mailbox<Message> mailbox_;
   std::vector<Message> inbox_;
 

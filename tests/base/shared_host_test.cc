@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <barrier>
+#include <mutex>
 #include <thread>
 #include <vector>
 
@@ -112,6 +114,44 @@ TEST(SharedHost, LetsItsHelperRunShortWorkOfItsOwn) {
   EXPECT_EQ(second.sum, 5);  // posted by one stage to the other in the same round
   EXPECT_EQ(second.runner.load(), std::this_thread::get_id());
   EXPECT_FALSE(helper.drain());
+  host.stop();
+}
+
+TEST(SharedHost, LetsEachHelperRunWhatItPostsAndLosesNothing) {
+  constexpr int kHelpers = 3;
+  constexpr int kPosts = 20'000;
+  SharedHost host("test");
+  Counter counter(host);
+  host.host(counter);
+  EventWaker waker;
+  std::vector<Stage*> helpers;
+  helpers.reserve(kHelpers);
+  for (int number = 0; number < kHelpers; ++number) {
+    helpers.push_back(&host.helper({waker, [] { return true; }, [] { return false; }}));
+  }
+  host.start();
+  std::mutex alone;
+  std::barrier together(kHelpers);
+  std::vector<std::jthread> threads;
+  threads.reserve(kHelpers);
+  for (Stage* helper : helpers) {
+    threads.emplace_back([&, helper] {
+      helper->drain();
+      {
+        const std::lock_guard turn(alone);
+        counter.post(1);
+        EXPECT_TRUE(helper->drain());
+        EXPECT_EQ(counter.runner.load(), std::this_thread::get_id());
+      }
+      together.arrive_and_wait();
+      for (int i = 1; i < kPosts; ++i) {
+        counter.post(1);
+        helper->drain();
+      }
+    });
+  }
+  threads.clear();
+  counter.await(kHelpers * kPosts);
   host.stop();
 }
 

@@ -27,6 +27,10 @@ void BatchOrder::executed(raft::EntryId last, std::vector<storage::Proposer> pro
   }
 }
 
+bool BatchOrder::has_unexecuted() const {
+  return std::ranges::any_of(nodes_, [](const auto& node) { return !node.second.in_log.empty(); });
+}
+
 Turn BatchOrder::turn_of(const command::BatchIdentity& identity) const {
   if (!known()) return Turn::kOutOfOrder;
   Place last;

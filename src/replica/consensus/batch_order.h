@@ -34,11 +34,13 @@ class BatchOrder {
   void executed(raft::EntryId last, std::vector<storage::Proposer> proposers);
   const std::vector<storage::Proposer>& executed() const { return executed_; }
 
+  // Whether a batch that was proposed in this term is not executed yet.
+  bool has_unexecuted() const;
   Turn turn_of(const command::BatchIdentity& identity) const;
   // The batch was proposed, as the entry `index`.
   void proposed(const command::BatchIdentity& identity, raft::Index index);
 
-  // Keeps a batch that is out of order, or that the log has no room for. Returns false if there is
+  // Keeps a batch that is out of order, or that has to wait for the log. Returns false if there is
   // no room.
   [[nodiscard]] bool hold(const command::BatchIdentity& identity, std::string data);
   // Passes the held batches whose turn has come to `propose`, in order, until it returns false.

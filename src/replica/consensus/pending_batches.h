@@ -34,6 +34,7 @@ class PendingBatches {
 
   raft::NodeId node() const { return node_; }
   bool empty() const { return batches_.empty(); }
+  bool has_sent() const { return !empty() && batches_.front().sequence != 0; }
   bool has_large() const;
   bool has_handed_over() const;
   size_t size() const { return batches_.size(); }

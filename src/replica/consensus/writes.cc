@@ -38,6 +38,7 @@ void Writes::add(BatchOrigin origin, std::string data, std::string spare) {
   if (data.size() + command::kIdentityBytes > raft::kEntryDataBytesMax) {
     return refuse(origin, kTooLong);
   }
+  group_.add(origin.loop, command::BatchReader(data).items(), data.size());
   pending_batches_.add(std::move(origin), std::move(data),
                        large_.patient_tick() + ticks_.of(options_.request_timeout),
                        std::move(spare));
@@ -55,9 +56,14 @@ void Writes::linked(raft::NodeId peer) {
   if (peer == core_.leader()) pending_batches_.lost();
 }
 
-void Writes::send() {
+std::optional<Monotonic> Writes::send() {
+  const Monotonic now = clock_.monotonic();
+  if (!withdrawals_.empty()) group_.note_sent(now);
+  const bool is_answered = !pending_batches_.has_sent() && !order_.has_unexecuted();
+  if (const std::optional<Monotonic> until = group_.decide(is_answered, now)) return until;
   propose_held();
   send_pending_batches();
+  return std::nullopt;
 }
 
 // What can be sent at once is not withdrawn: a client that only closes its side of the connection,
@@ -124,7 +130,12 @@ bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string 
   if (core_.role() != raft::Role::kLeader || !time_.known()) return false;
   const Turn turn = order_.turn_of(identity);
   if (turn == Turn::kKnown) return true;
-  if (turn == Turn::kOutOfOrder || !may_propose(data)) {
+  // A member's group is a batch from each of its loops, so each batch counts as a writer.
+  uint64_t writer = ~identity.node.value();
+  while (group_.is_unanswered(writer)) --writer;
+  group_.add(writer, command::BatchReader(data).items(), data.size());
+  const bool may_wait = group_.has_slow_disk() && data.size() < kLargeEntryBytes;
+  if (turn == Turn::kOutOfOrder || may_wait || !may_propose(data)) {
     return order_.hold(identity, std::move(data));
   }
   propose(std::move(data), identity);

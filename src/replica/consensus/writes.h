@@ -13,6 +13,7 @@
 
 #include "replica/consensus/batch_order.h"
 #include "replica/consensus/cluster_time.h"
+#include "replica/consensus/group_commit.h"
 #include "replica/consensus/large_work.h"
 #include "replica/consensus/pending_batches.h"
 #include "replica/consensus/stage_part.h"
@@ -45,8 +46,10 @@ class Writes : private ActingPart {
   void add(BatchOrigin origin, std::string data, std::string spare);
   void announce_incarnation() { pending_batches_.announce(); }
   void withdraw(Withdraw items) { withdrawals_.push_back(std::move(items)); }
-  // Proposes or forwards every batch whose turn has come.
-  void send();
+  // Proposes or forwards every batch whose turn has come. If they wait for a group commit instead,
+  // returns when to call it again at the latest.
+  std::optional<Monotonic> send();
+  void set_sync(Monotonic average) { group_.set_sync(average); }
 
   // From other members. The batch must be executable.
   void forwarded(raft::NodeId from, peer::ForwardedBatch& batch);
@@ -83,6 +86,7 @@ class Writes : private ActingPart {
   PendingBatches pending_batches_;
   std::vector<Withdraw> withdrawals_;  // since the last send()
   BatchOrder order_;
+  GroupCommit group_{GroupCommit::Writers::kGroups};
   raft::Index users_changed_at_;  // the newest such entry that this node has proposed in its term
   uint64_t applier_seen_tick_ =
       0;  // patient: when it last finished an entry, or nobody waited for it

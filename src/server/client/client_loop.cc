@@ -170,9 +170,7 @@ bool ClientLoop::drain() {
 }
 
 void ClientLoop::handle(replica::BatchOutcome& outcome) {
-  const Monotonic age = writes_.age(outcome.batch);
-  node().state.commit_times.note(age);
-  writes_.timing().note_commit(age - outcome.elapsed);
+  node().state.commit_times.note(writes_.age(outcome.batch));
   if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
   const bool timed_out = outcome.timed_out;
   writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
@@ -359,14 +357,17 @@ void ClientLoop::finish_turn() {
   cluster_->finish_turn();
   users_.finish_turn();
   // 4. One batch takes all writes of the turn, and one question serves all reads that wait.
-  if (!writes_.finish_turn()) events().look_again();
+  const Monotonic batch_due = writes_.finish_turn(node().state.leader.load());
+  if (batch_due == Monotonic(0)) events().look_again();
   read_points_.finish_turn();
   // 5. Nothing reads any more, so the view is released.
   processor_->finish_turn();
   reader_.finish_turn();
   report_activity();
   // A timer that fires too early is cheaper than one that is set in every turn.
-  if (const Monotonic next = scheduler_.next_deadline(); next < timer_set_for_) {
+  Monotonic next = scheduler_.next_deadline();
+  if (batch_due != Monotonic(0)) next = std::min(next, batch_due);
+  if (next < timer_set_for_) {
     timer_set_for_ = next;
     deadline_timer_.once(
         std::chrono::ceil<std::chrono::milliseconds>(std::max(next - now(), Monotonic(0))));
@@ -384,9 +385,6 @@ void ClientLoop::report_activity() {
 
 void ClientLoop::housekeeping() {
   measure_rate();
-  const replica::NodeState& state = node().state;
-  writes_.timing().note_syncs(state.wal_syncs.load(), Monotonic(state.sync_times.sum_ns()),
-                              state.leader.load() && context_.loops.size() == 1);
   users_.tick();
   cluster_->tick();
   read_points_.tick();
@@ -447,8 +445,8 @@ LoopStats ClientLoop::collect_stats() {
   if (number() == 0) stats.connections_rejected += context_.loops.turned_away().load();
   stats.input_bytes = events().connections().bytes_read() - input_bytes_before_;
   stats.output_bytes = events().connections().bytes_written() - output_bytes_before_;
-  stats.channels = pubsub.channels({}, false).size();
-  stats.patterns = pubsub.patterns().size();
+  stats.channels = pubsub.channel_count();
+  stats.patterns = pubsub.pattern_count();
   stats.watchers = pubsub.watches();
   stats.watchers_behind = feed.watchers_behind();
   stats.watch_catch_ups = feed.catch_ups();

@@ -40,6 +40,8 @@ class PubSub {
   void publish_change(EventId id, std::string_view key, std::string_view channel,
                       const Deliver& deliver) const;
 
+  size_t channel_count() const { return channels_.size() + watch_channels_.size(); }
+  size_t pattern_count() const { return pattern_names_.size(); }
   size_t watches() const { return watches_; }
   // The number of subscriptions that keyspace notifications can match.
   size_t notified() const { return notified_; }

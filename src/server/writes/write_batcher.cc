@@ -133,23 +133,29 @@ command::Riders& WriteBatcher::add_rider(const WriteTarget& target, command::Rid
 void WriteBatcher::note(const WriteTarget& target, resp::Protocol protocol,
                         uint64_t handled_bytes) {
   targets_.push_back(target);
-  timing_.has_written(target.session_id);
+  if (!target.own) group_.add(target.session_id, 1);
   protocols_.push_back(protocol);
   any_resp3_ |= protocol == resp::Protocol::kResp3;
   handled_building_ += handled_bytes;
-  size_factor_ = std::max(size_factor_, size_factor_of(target, timing_.groups_commits()));
+  size_factor_ = std::max(size_factor_, size_factor_of(target, group_.has_slow_disk()));
   const bool full = building_.bytes() >= size_factor_ * entry_bytes_max_ ||
                     targets_.size() >= size_factor_ * replica::kEntryWritesMax;
   if (full || handled_building_ >= kHandledBytesMax) flush();
 }
 
-bool WriteBatcher::finish_turn() {
-  using enum BatchTiming::Next;
-  const BatchTiming::Next next =
-      targets_.empty() ? kSend
-                       : timing_.decide(targets_.size(), !sent_.empty(), clock_.monotonic());
-  if (next == kSend) flush();
-  return next != kLookAgain;
+Monotonic WriteBatcher::finish_turn(bool leads) {
+  group_.set_sync(raft_.sync_time());
+  const bool commits_at_once = leads && !group_.has_slow_disk();
+  if (!targets_.empty() && !timing_.is_due(targets_.size(), !sent_.empty(), commits_at_once)) {
+    return Monotonic(0);
+  }
+  if (group_.has_slow_disk()) {
+    const std::optional<Monotonic> until = group_.decide(sent_.empty(), clock_.monotonic());
+    // The wait for clients is too short for a timer.
+    if (until) return sent_.empty() ? Monotonic(0) : *until;
+  }
+  flush();
+  return Monotonic::max();
 }
 
 void WriteBatcher::flush() {
@@ -170,6 +176,7 @@ void WriteBatcher::flush() {
       {std::exchange(targets_, {}), data.size(), std::exchange(handled_building_, 0), false, {}});
   targets_.reserve(sent_.back().targets.size());
   sent_.back().sent_at = clock_.monotonic();
+  group_.note_sent(sent_.back().sent_at);
   sent_.back().riders = origin.riders = std::exchange(riders_, nullptr);
   sent_.back().rider_targets = std::exchange(rider_targets_, {});
   riding_in_flight_ += riding_building_;
@@ -221,12 +228,6 @@ void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& delive
     riding_in_flight_ -= done->riding_bytes;
     last_failed_ = !done->outcome.error.empty();
     deliver_all(done, deliver);
-    if (!timing_.groups_commits()) continue;
-    timing_.answered(clock_.monotonic());
-    for (const WriteTarget& each : done->targets) {
-      if (!each.own) timing_.expect(each.session_id);
-    }
-    for (const WriteTarget& each : targets_) timing_.has_written(each.session_id);
   }
 }
 

@@ -18,6 +18,7 @@
 #include "command/batch.h"
 #include "command/executable.h"
 #include "raft/limits.h"
+#include "replica/consensus/group_commit.h"
 #include "replica/stage_messages.h"
 #include "server/session/session.h"
 #include "server/session/tracking_state.h"
@@ -95,10 +96,9 @@ class WriteBatcher {
   command::Riders& add_rider(const WriteTarget& target, command::Rider rider);
   // The weight of all riders in flight.
   uint64_t riding_bytes() const { return riding_in_flight_ + riding_building_; }
-  BatchTiming& timing() { return timing_; }
-  // Call this at the end of every turn. Sends the batch if it is time (BatchTiming). Returns false
-  // if the caller has to look at its sockets again without waiting.
-  [[nodiscard]] bool finish_turn();
+  // Call this at the end of every turn. Sends the batch if it is time (BatchTiming, GroupCommit).
+  // Returns when the next turn is needed at the latest; 0: at once.
+  [[nodiscard]] Monotonic finish_turn(bool leads);
   // Sends the batch immediately.
   void flush();
 
@@ -169,6 +169,7 @@ class WriteBatcher {
   std::vector<WriteTarget> rider_targets_;
   uint64_t riding_building_ = 0;
   BatchTiming timing_;
+  replica::GroupCommit group_{replica::GroupCommit::Writers::kClients};
 
   std::deque<SentBatch> sent_;
   uint64_t first_sent_ = 1;  // the number of sent_.front()

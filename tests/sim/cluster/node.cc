@@ -230,6 +230,12 @@ void Node::open_stages() {
   stages->log_reader =
       std::make_unique<replica::LogReader>(disk_, "wal", *stages->raft, wakers_[kLog], 3000);
   stages->raft->attach(*stages->log_reader);
+  stages->raft->attach([this](std::optional<Monotonic> time) {
+    if (!time) return;  // an alarm that rings needlessly does no harm
+    const auto delay = std::chrono::ceil<std::chrono::microseconds>(*time - clock_.monotonic());
+    when_awake(clock_.world_time(static_cast<Time>(std::max<int64_t>(delay.count(), 0) + 1)),
+               [this] { raft().post(replica::RaftStage::AlarmRang{}); });
+  });
   if (!diverged_) stages->raft->recall(applied.proposers);
   stages->raft->recall(diverged_ ? replica::TermHistory({}, applied.applied, applied.stamp)
                                  : stages->applier->stored_terms());
