@@ -133,7 +133,7 @@ Result<std::unique_ptr<Node>> Node::open(Config config, std::string config_file,
   if (Status s = node->open_audit_log(); !s) return tl::unexpected(s.error());
   node->services_->initial_users = std::move(*users);
   node->publish_settings(node->config_);
-  recall_key_uses(node->folder_.path(), node->state_.key_uses);
+  if (!node->state_.read_only.load()) recall_key_uses(node->folder_.path(), node->state_.key_uses);
   node->settings_.check_with([raw = node.get()](const Config& wanted) {
     if (std::string why = too_many_clients(wanted); !why.empty()) return why;
     // This must be the last check, because it takes effect if it succeeds.

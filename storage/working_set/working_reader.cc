@@ -108,6 +108,7 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   const auto before = [&walk](std::string_view one, std::string_view other) {
     return walk.direction == Direction::kForward ? one < other : one > other;
   };
+  if (removed_rows_left_ == 0) return false;
   if (!walk.stored && note_miss(walk.table, walk.bound, walk.direction, walk.passed ? 2 : 1)) {
     walk.miss = misses_.size() - 1;
     misses_.back().prefix = walk.prefix;
@@ -124,7 +125,7 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
   for (; stored.valid() && (end == nullptr || before(stored.key(), end->key())); stored.advance()) {
     if (!goes_on() || !stored.key().starts_with(walk.prefix)) return false;
     if (table.is_erased(stored.key())) {
-      if (removed_rows_left_ > 0 && --removed_rows_left_ > 0) continue;
+      if (--removed_rows_left_ > 0) continue;
       misses_.clear();  // loading them would step over the same rows
       missed_rows_ = 0;
       return false;
@@ -135,6 +136,7 @@ bool WorkingReader::walk_gap(Walk& walk, const Row* end, const VisitElement& eac
       --misses_[*std::exchange(walk.miss, std::nullopt)].rows;
     }
     if (!each(stored.key(), value)) return false;
+    if (removed_rows_left_ == 0) return false;  // a walk within `each` has dropped the misses
     if (walk.miss && missed_rows_ < rows_max) {
       ++missed_rows_;
       ++misses_[*walk.miss].rows;

@@ -23,6 +23,7 @@ std::string user_row(std::string_view name) {
   return std::string(kAfterBodies).append("U").append(name);
 }
 
+// Of all users. From feature level 12:  kAfterBodies "V=" -> users:varint bytes:varint
 struct UsersSize {
   uint64_t users = 0;
   uint64_t bytes = 0;

@@ -5,9 +5,6 @@
 //   USERS PASSWORD report      see shared_password.h
 //
 // INITIAL only applies if there never were any. From then on there is at least the default user.
-//
-//   row = kAfterBodies "U" name -> user
-//       | kAfterBodies "V="     -> users:varint bytes:varint      of all; from feature level 12
 #pragma once
 
 #include <map>

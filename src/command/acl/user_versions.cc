@@ -46,6 +46,8 @@ void put_versions(Keyspace& keys, std::string_view name, const UserVersions& ver
   keys.put_element(versions_row(name), value);
 }
 
+// A ring, from feature level 12, of the users that each version has changed:
+//   kAfterBodies "V#" version:u8 -> version:varint name:string*
 std::string changed_names_row(uint64_t version) {
   return std::string(kUsersVersionRow).append("#").append(1, static_cast<char>(version));
 }

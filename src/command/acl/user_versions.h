@@ -6,8 +6,6 @@
 //       | kAfterBodies "V:" name  -> created:varint rules:varint
 //                                    the versions that created the user and last changed what it
 //                                    may do; both are 0 without the row
-//       | kAfterBodies "V#" version:u8 -> version:varint name:string*
-//                                    a ring, from feature level 12: whom that version has changed
 #pragma once
 
 #include <cstdint>

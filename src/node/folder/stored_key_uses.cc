@@ -26,11 +26,16 @@ void recall_key_uses(const std::string& folder, command::KeyUses& uses) {
   uses.recall(static_cast<uint64_t>(facts.st_size), [&file](std::span<char> next) {
     return read(file->get(), next.data(), next.size()) == std::ssize(next);
   });
+  // After a later crash, it would make all newer keys look unused.
+  if (const Status removed = remove_if_there(key_uses_path(folder)); !removed) {
+    log_warning("{}", removed.error().message);
+  }
 }
 
 void save_key_uses(const std::string& folder, const command::KeyUses& uses, const SpareRoom& room) {
   const std::string path = key_uses_path(folder);
   const std::string memory = uses.memory();
+  if (memory.empty()) return;
   const Status saved =
       memory.empty()
           ? remove_if_there(path)

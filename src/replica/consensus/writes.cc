@@ -29,6 +29,7 @@ constexpr std::string_view kTooLong =
 constexpr uint64_t kRefusedPauseTicks = 2;
 // With more than this unsent, the link to the leader may drop a large batch.
 constexpr size_t kForwardedBytesMax = 8 << 20;
+constexpr int kLoopsMax = 64;
 // The disk's reserve has room for this.
 constexpr uint64_t kAlwaysLoggedBytes = 256 << 10;
 
@@ -132,7 +133,7 @@ bool Writes::take_forwarded(const command::BatchIdentity& identity, std::string 
   if (turn == Turn::kKnown) return true;
   // A member's group is a batch from each of its loops, so each batch counts as a writer.
   uint64_t writer = ~identity.node.value();
-  while (group_.is_unanswered(writer)) --writer;
+  for (int tries = 0; tries < kLoopsMax && group_.is_unanswered(writer); ++tries) --writer;
   group_.add(writer, command::BatchReader(data).items(), data.size());
   const bool may_wait = group_.has_slow_disk() && data.size() < kLargeEntryBytes;
   if (turn == Turn::kOutOfOrder || may_wait || !may_propose(data)) {

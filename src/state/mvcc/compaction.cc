@@ -17,7 +17,7 @@ constexpr size_t kRemovalStepBytesMax = 512 << 10;
 constexpr uint64_t kLargeDatabaseBytes = uint64_t{1} << 30;
 // Beside what writes remove, due work takes these pages so slowly that write-backs keep up.
 constexpr uint64_t kRemovalStepPagesMax = 32;
-constexpr UnixMillis kPausePerPageMs = 4;
+constexpr UnixMillis kPagesPeriodMs = 128;
 
 // A put stays until the next change of its key is compacted. The changes at the floor itself all
 // stay, for a watch that begins there, so the next compaction walks them again.
@@ -96,7 +96,8 @@ uint64_t continue_compaction(Keyspace& keys, std::string_view row, std::string_v
   }
   if (!name.empty() || !state.has_rows_to_remove() || pages > 0) keys.erase_element(row);
   if (pages > 0 && state.has_rows_to_remove()) {
-    begin_removal_at(keys, keys.now() + pages * kPausePerPageMs, state.removable);
+    // At a fixed moment, so that the removals of several compactions become one.
+    begin_removal_at(keys, (keys.now() / kPagesPeriodMs + 1) * kPagesPeriodMs, state.removable);
   }
   body.put(kState, {}, state.encode());
   return name.empty() ? rows_max : 1;

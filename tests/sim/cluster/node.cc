@@ -230,12 +230,7 @@ void Node::open_stages() {
   stages->log_reader =
       std::make_unique<replica::LogReader>(disk_, "wal", *stages->raft, wakers_[kLog], 3000);
   stages->raft->attach(*stages->log_reader);
-  stages->raft->attach([this](std::optional<Monotonic> time) {
-    if (!time) return;  // an alarm that rings needlessly does no harm
-    const auto delay = std::chrono::ceil<std::chrono::microseconds>(*time - clock_.monotonic());
-    when_awake(clock_.world_time(static_cast<Time>(std::max<int64_t>(delay.count(), 0) + 1)),
-               [this] { raft().post(replica::RaftStage::AlarmRang{}); });
-  });
+  stages->raft->attach([this](std::optional<Monotonic> time) { set_alarm(time); });
   if (!diverged_) stages->raft->recall(applied.proposers);
   stages->raft->recall(diverged_ ? replica::TermHistory({}, applied.applied, applied.stamp)
                                  : stages->applier->stored_terms());
@@ -276,6 +271,13 @@ void Node::freeze_time() {
   const int64_t offset_us = static_cast<int64_t>(time.at(now)) * 1000 - now.count() / 1000;
   time.set(NodeClock::kWallAtStart + kDay - now.count() / 1000, now);
   time.set(offset_us, now);
+}
+
+void Node::set_alarm(std::optional<Monotonic> time) {
+  if (!time) return;  // an alarm that rings needlessly does no harm
+  const auto delay = std::chrono::ceil<std::chrono::microseconds>(*time - clock_.monotonic());
+  when_awake(clock_.world_time(static_cast<Time>(std::max<int64_t>(delay.count(), 0) + 1)),
+             [this] { raft().post(replica::RaftStage::AlarmRang{}); });
 }
 
 void Node::schedule_tick() {

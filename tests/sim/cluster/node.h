@@ -207,6 +207,7 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   bool busy() const;
   void fall();
   void open_stages();
+  void set_alarm(std::optional<Monotonic> time);
   void schedule_tick();
   replica::Incarnation begin_incarnation(const storage::AppliedState& applied);
   void spoil_time();

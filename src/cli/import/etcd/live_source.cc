@@ -54,8 +54,11 @@ Status LiveSource::verify_early(Mirror& mirror, Progress& progress) {
   if (!verifies_early_ || progress.stop_requested()) return ok();
   Status status = catch_up(mirror, progress);
   cluster_.end_watch();
-  if (status) status = mirror.verify(cluster_.at(position_->revision));
+  if (!status) return status;
+  status = mirror.verify(cluster_.at(position_->revision));
   is_verified_ = status.has_value();
+  // Otherwise each new copy could be compacted during its comparison.
+  if (!status && is_compacted(status.error())) verifies_early_ = false;
   return status;
 }
 
