@@ -193,7 +193,7 @@ TEST_P(Etcd, ALargeDatabaseRemovesLongValuesAtAPaceThatWritesRaise) {
   }
   const int64_t revision = summary().revision;
   write(etcd::kCompact, numbers(revision));
-  pass(128 * 100 - run.now % 128);
+  pass(12'800 - run.now % 128);
   for (int step = 0; step < 20; ++step) pass(1);
   EXPECT_EQ(rows_in(mvcc::kValues), 401U - 32);
   for (int number = 0; number < 100; ++number) put("k", value);
