@@ -69,6 +69,7 @@ class Stream:
         self.method, self.timeout = method, timeout
         self.responses = queue.SimpleQueue()
         self.room = threading.Semaphore(4)
+        self.stall = threading.Lock()  # while a test holds it, no further message is asked for
         self.ended = None
         threading.Thread(target=self.read, daemon=True).start()
 
@@ -83,6 +84,8 @@ class Stream:
             for data in self.call:
                 self.responses.put(data)
                 self.room.acquire()
+                with self.stall:
+                    pass
             self.responses.put(Failure(0, ""))
         except grpc.RpcError as error:
             self.responses.put(Failure.of(error))
@@ -144,10 +147,13 @@ class Client:
         metadata=(),
         authority=None,
         tls=None,
+        small_window=False,
     ):
         """`tls` has the paths of an authority's certificate, and maybe of a certificate and key."""
         self.port, self.timeout, self.metadata = port, timeout, list(metadata)
         options = OPTIONS | ({"grpc.default_authority": authority} if authority else {})
+        if small_window:  # otherwise gRPC may buffer a message of any size for a stalled stream
+            options["grpc.http2.bdp_probe"] = 0
         target = f"ipv6:[{host}]:{port}" if ":" in host else f"ipv4:{host}:{port}"
         if tls is None:
             self.channel = grpc.insecure_channel(target, list(options.items()))

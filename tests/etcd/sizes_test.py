@@ -101,10 +101,12 @@ class Sizes(unittest.TestCase):
         keys = [b"k%02d" % number for number in range(60)]
         for key in keys:
             self.client.put(key, VALUE)
-        stalled = self.enterContext(self.client.watch())
-        stalled.create(b"k", b"l", prev_kv=True)
-        self.assertTrue(stalled.receive().created)
-        self.client.compact(self.client.delete(b"k", b"l").header.revision, physical=True)
+        watcher = self.enterContext(servers.connect(self.server, small_window=True))
+        stalled = self.enterContext(watcher.watch())
+        with stalled.stall:
+            stalled.create(b"k", b"l", prev_kv=True)
+            self.assertTrue(stalled.receive().created)
+            self.client.compact(self.client.delete(b"k", b"l").header.revision, physical=True)
         self.client.put(b"k-after")
         events = stalled.events(len(keys) + 1)
         self.assertEqual([event.kv.key for event in events], [*keys, b"k-after"])
