@@ -37,9 +37,7 @@ void save_key_uses(const std::string& folder, const command::KeyUses& uses, cons
   const std::string memory = uses.memory();
   if (memory.empty()) return;
   const Status saved =
-      memory.empty()
-          ? remove_if_there(path)
-          : room.check(path, memory.size()).and_then([&] { return replace_file(path, memory); });
+      room.check(path, memory.size()).and_then([&] { return replace_file(path, memory); });
   if (!saved)
     log_warning("the next start will not know the uses of keys: {}", saved.error().message);
 }
