@@ -6,6 +6,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "tracking_client.h"
@@ -302,6 +303,21 @@ TEST_P(ClientTrackingTest, BroadcastsFollowTheReplyOfTheChange) {
     client_.raw().send("SET", "k", "1");
     ASSERT_EQ(client_.raw().receive_text(), "OK");
     ASSERT_EQ(client_.raw().receive_text(), invalidate("[\"k\"]"));
+  }
+}
+
+// Changes that were made while nobody listened leave a gap, so the first ones come from the
+// history.
+TEST_P(ClientTrackingTest, TheFirstBroadcastFollowsItsReplyWhileOthersWrite) {
+  const std::jthread writer([this](const std::stop_token& stop) {
+    while (!stop.stop_requested()) other_.run("SET", "unwatched", "1");
+  });
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_EQ(client_.text("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"), "OK");
+    client_.raw().send("SET", "k", "1");
+    ASSERT_EQ(client_.raw().receive_text(), "OK");
+    ASSERT_EQ(client_.raw().receive_text(), invalidate("[\"k\"]"));
+    ASSERT_EQ(client_.text("CLIENT", "TRACKING", "OFF"), "OK");
   }
 }
 

@@ -346,6 +346,7 @@ void ClientLoop::finish_turn() {
   pacing_.finish_turn();
   memory_.check();
   subscribers_.run_held();
+  if (subscribers_.feed().is_behind()) tracking_.expect_own_changes();
   subscribers_.catch_up();
   scheduler_.retry_woken();
   streams_.finish_turn();

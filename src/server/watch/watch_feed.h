@@ -82,6 +82,8 @@ class WatchFeed {
   // Call this if there may be changes for which live() is never called.
   void missed() { behind_ = started_; }
 
+  // Whether catch_up() will pass changes on that have not come live.
+  bool is_behind() const { return behind_; }
   // Whether catch_up() has anything to do now.
   bool lags() const { return behind_ || !ready_.empty() || lagging_.size() > 0; }
   // Call this when `session` has room for events again.

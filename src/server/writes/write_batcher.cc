@@ -212,6 +212,16 @@ const WriteTarget& WriteBatcher::target(uint64_t batch, size_t item) const {
   return sent_[batch - first_sent_].targets.at(item);
 }
 
+void WriteBatcher::for_each_in_flight(
+    const FunctionRef<void(const WriteTarget&, WriteReference)>& visit) const {
+  for (size_t i = 0; i < sent_.size(); ++i) {
+    const std::vector<WriteTarget>& targets = sent_[i].targets;
+    for (size_t item = 0; item < targets.size(); ++item) {
+      visit(targets[item], {first_sent_ + i, item});
+    }
+  }
+}
+
 void WriteBatcher::complete(replica::BatchOutcome outcome, const Deliver& deliver) {
   CHECK(outcome.batch >= first_sent_ && outcome.batch - first_sent_ < sent_.size(),
         "outcome of batch {}, which is not under way", outcome.batch);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/feature_level.h"
+#include "base/function_ref.h"
 #include "command/acl/caller.h"
 #include "command/batch.h"
 #include "command/executable.h"
@@ -113,6 +114,7 @@ class WriteBatcher {
 
   // The session that waits for an item of a batch in flight.
   const WriteTarget& target(uint64_t batch, size_t item) const;
+  void for_each_in_flight(const FunctionRef<void(const WriteTarget&, WriteReference)>& visit) const;
   // How long ago a batch in flight was sent.
   Monotonic age(uint64_t batch) const {
     return clock_.monotonic() - sent_.at(batch - first_sent_).sent_at;

@@ -172,6 +172,18 @@ void ClientTracking::note_executed(uint64_t batch,
   }
 }
 
+void ClientTracking::expect_own_changes() {
+  if (!active()) return;
+  writes_.for_each_in_flight([this](const WriteTarget& target, WriteReference write) {
+    // The outcome of these need not lead to note_answered().
+    if (target.request == 0 || target.blocked != 0 || target.chained || target.changes_users)
+      return;
+    const Session* session = loop_.sessions.find(target.slot, target.session_id);
+    if (session == nullptr || session->tracking == nullptr) return;
+    session->tracking->changed = std::max(session->tracking->changed, write);
+  });
+}
+
 // The connection that made `revision`, if it belongs to this loop and uses tracking; otherwise
 // null. From now on its invalidations are held back until this write is answered.
 Session* ClientTracking::writer_of(uint64_t revision) {

@@ -62,6 +62,9 @@ class ClientTracking {
   // A batch of this loop was executed. Must be called before its changes pass and before its
   // replies are delivered.
   void note_executed(uint64_t batch, std::span<const command::ReachedRevision> reached);
+  // Call this before changes pass that are read from the history, which may be ahead of
+  // note_executed(). Any of them may then come from a write in flight.
+  void expect_own_changes();
   // Call this for every change, in order.
   void passed(const command::HistoryEvent& event);
   // Some changes were skipped and are no longer available.
