@@ -63,11 +63,17 @@ std::string joined_lines(std::vector<Lines> loops, const QueryWords& others,
 }
 
 // Replies with the lines of `ids`, or of all clients that match. Those of other members count too.
-void reply_lines(ClientContext& client, const ClientFilter& filter,
+void reply_lines(ClientContext& client, ClientFilter filter,
                  std::optional<std::vector<int64_t>> ids, AskingClient who) {
+  QueryWords question{query::kClients, filter.encode()};
+  if (ids) {
+    question = {query::kClientsById};
+    for (int64_t id : std::set(ids->begin(), ids->end())) question.push_back(std::to_string(id));
+    filter = ClientFilter::of_ids(std::span(question).subspan(1));
+  }
   auto look = [filter, who](LoopServices& loop) {
     Lines lines;
-    loop.part<SessionTable>().for_each([&](Session& session) {
+    filter.for_each_candidate(loop.part<SessionTable>(), [&](Session& session) {
       const bool asks = session.id == who.id;
       if (asks && filter.skips_asker().value_or(false)) return;
       if (!filter.matches(session, loop.part<LoopContext>().now(), asks)) return;
@@ -75,11 +81,6 @@ void reply_lines(ClientContext& client, const ClientFilter& filter,
     });
     return lines;
   };
-  QueryWords question{query::kClients, filter.encode()};
-  if (ids) {
-    question = {query::kClientsById};
-    for (int64_t id : std::set(ids->begin(), ids->end())) question.push_back(std::to_string(id));
-  }
   auto look_here = [&loop = client.loop(), responder = client.reply_later(), look,
                     ids = std::move(ids)](QueryWords others) {
     auto finish = [responder, ids, others = std::move(others)](std::vector<Lines> answers) {

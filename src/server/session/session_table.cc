@@ -15,13 +15,20 @@ void SessionTable::add(std::unique_ptr<SessionHandler> handler, uint64_t session
   }
   handler->session.id = session_id;
   handler->session.slot = slot;
+  by_id_.emplace(session_id, &handler->session);
   handlers_[slot] = std::move(handler);
 }
 
 void SessionTable::remove(const Session& session) {
   const uint32_t slot = session.slot;
   free_slots_.push_back(slot);
+  by_id_.erase(session.id);
   handlers_[slot].reset();
+}
+
+Session* SessionTable::find(uint64_t session_id) const {
+  const auto found = by_id_.find(session_id);
+  return found == by_id_.end() ? nullptr : found->second;
 }
 
 void SessionTable::for_each(const Visit& visit) const {

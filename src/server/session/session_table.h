@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <unordered_map>
 #include <vector>
 
 #include "net/connection.h"
@@ -36,6 +37,7 @@ class SessionTable {
   Session* find(const SessionReference& reference) const {
     return find(reference.slot, reference.session_id);
   }
+  Session* find(uint64_t session_id) const;
 
   using Visit = std::function<void(Session&)>;
   void for_each(const Visit& visit) const;
@@ -45,6 +47,7 @@ class SessionTable {
  private:
   std::vector<std::unique_ptr<SessionHandler>> handlers_;  // by slot; null if the slot is free
   std::vector<uint32_t> free_slots_;
+  std::unordered_map<uint64_t, Session*> by_id_;
   size_t next_visited_ = 0;  // the slot at which for_next_part() continues
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <set>
 #include <span>
 #include <utility>
 
@@ -39,10 +38,10 @@ QueryWords answer_patterns(ClusterParts& loop, Asked /*asked*/) {
   return loop.subscribers.pubsub().patterns();
 }
 
-QueryWords describe_clients(ClusterParts& loop, const std::function<bool(const Session&)>& wanted) {
+QueryWords describe_clients(ClusterParts& loop, const ClientFilter& filter) {
   QueryWords words;
-  loop.context.sessions.for_each([&](const Session& session) {
-    if (session.departure.expelled_at || !wanted(session)) return;
+  filter.for_each_candidate(loop.context.sessions, [&](const Session& session) {
+    if (!filter.matches(session, loop.context.now())) return;
     std::string line = client_line(session, loop.context.now(), {});
     line.insert(line.size() - 1, fmt::format(" node={}", loop.context.node.identity.node));
     words.insert(words.end(), {std::to_string(session.id), line});
@@ -52,15 +51,11 @@ QueryWords describe_clients(ClusterParts& loop, const std::function<bool(const S
 
 QueryWords answer_clients(ClusterParts& loop, Asked asked) {
   const std::optional<ClientFilter> filter = ClientFilter::decode(asked[0]);
-  return describe_clients(loop, [&](const Session& session) {
-    return filter && filter->matches(session, loop.context.now());
-  });
+  return filter ? describe_clients(loop, *filter) : QueryWords();
 }
 
 QueryWords answer_clients_by_id(ClusterParts& loop, Asked asked) {
-  const std::set<std::string> ids(asked.begin(), asked.end());
-  return describe_clients(
-      loop, [&ids](const Session& session) { return ids.contains(std::to_string(session.id)); });
+  return describe_clients(loop, ClientFilter::of_ids(asked));
 }
 
 QueryWords answer_kill(ClusterParts& loop, Asked asked) {
@@ -129,7 +124,7 @@ void answer_query(ClusterParts& loop, const QueryWords& question, QueryDone done
 
 QueryWords kill_clients(ClusterParts& loop, const ClientFilter& filter, uint64_t spared_id) {
   QueryWords killed;
-  loop.context.sessions.for_each([&](Session& session) {
+  filter.for_each_candidate(loop.context.sessions, [&](Session& session) {
     if (session.id == spared_id || session.connection->closed()) return;
     if (!filter.matches(session, loop.context.now())) return;
     loop.connection_drain.expel(session);
@@ -139,7 +134,7 @@ QueryWords kill_clients(ClusterParts& loop, const ClientFilter& filter, uint64_t
 }
 
 bool unblock(ClusterParts& loop, uint64_t session_id, Cancel why) {
-  Session* const session = loop.scheduler.find_blocked(session_id);
+  Session* const session = loop.context.sessions.find(session_id);
   return session != nullptr && loop.scheduler.cancel(*session, why);
 }
 

@@ -34,11 +34,9 @@ TrackingRedirects::TrackingRedirects(LoopContext& loop, OutputLimits& output, Wr
       timer_(loop.events, [this] { beat(); }) {}
 
 std::optional<uint32_t> TrackingRedirects::slot_of(uint64_t id) const {
-  std::optional<uint32_t> slot;
-  loop_.sessions.for_each([&](const Session& session) {
-    if (session.id == id && session.port->serves_data()) slot = session.slot;
-  });
-  return slot;
+  const Session* session = loop_.sessions.find(id);
+  if (session == nullptr || !session->port->serves_data()) return std::nullopt;
+  return session->slot;
 }
 
 uint64_t TrackingRedirects::new_relay_id() {

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/letter_case.h"
+#include "base/parse_number.h"
 #include "net/address.h"
 #include "net/connection.h"
 #include "resp/decimal.h"
@@ -146,6 +147,21 @@ Result<ClientFilter> ClientFilter::parse(command::Args options, uint32_t databas
     } while (property->name == "id" && i < options.size() && resp::parse_integer(options[i]));
   }
   return filter;
+}
+
+ClientFilter ClientFilter::of_ids(std::span<const std::string> ids) {
+  ClientFilter filter;
+  filter.conditions_["id"].insert(ids.begin(), ids.end());
+  return filter;
+}
+
+void ClientFilter::for_each_candidate(const SessionTable& sessions,
+                                      const SessionTable::Visit& visit) const {
+  const auto ids = conditions_.find("id");
+  if (ids == conditions_.end()) return sessions.for_each(visit);
+  for (const std::string& id : ids->second) {
+    if (Session* session = sessions.find(parse_number<uint64_t>(id).value_or(0))) visit(*session);
+  }
 }
 
 bool ClientFilter::matches(const Session& session, Monotonic now, bool asks) const {

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -14,7 +15,7 @@
 #include "base/function_ref.h"
 #include "base/result.h"
 #include "command/spec.h"
-#include "server/session/session.h"
+#include "server/session/session_table.h"
 
 namespace kvorum::server {
 
@@ -23,9 +24,12 @@ class ClientFilter {
   // The error is a reply.
   static Result<ClientFilter> parse(command::Args options, uint32_t databases,
                                     const FunctionRef<bool(std::string_view)>& is_user);
+  static ClientFilter of_ids(std::span<const std::string> ids);
 
   // `asks`: the session runs the command. SKIPME is left to the caller.
   bool matches(const Session& session, Monotonic now, bool asks = false) const;
+  // Visits those that may match, which are few if it names ids.
+  void for_each_candidate(const SessionTable& sessions, const SessionTable::Visit& visit) const;
   std::optional<bool> skips_asker() const { return skips_asker_; }
   // How many connections in the cluster it names one by one. 0: any number may match.
   size_t named(bool members_share_host) const;

@@ -15,7 +15,11 @@ namespace kvorum::server {
 void Monitors::set(Session& session, bool on) {
   if (session.monitor == on) return;
   session.monitor = on;
-  count_ += on ? 1 : size_t(-1);
+  if (on) {
+    viewers_.push_back(&session);
+  } else {
+    std::erase(viewers_, &session);
+  }
   loop_.node.monitors.fetch_add(on ? 1 : uint32_t(-1));
 }
 
@@ -70,16 +74,14 @@ void Monitors::spread(const std::shared_ptr<const Line>& line) {
 }
 
 void Monitors::send(const Line& line) {
-  if (count_ == 0) return;
-  loop_.sessions.for_each([&](Session& viewer) {
-    if (!viewer.monitor || viewer.closing) return;
-    const auto is_visible = [&viewer](std::string_view key) { return may_see(viewer, key); };
-    if (line.keys.empty() ? !viewer.account->readable.all()
-                          : !std::ranges::all_of(line.keys, is_visible))
-      return;
-    viewer.connection->out().append(line.text);
-    output_.check_message(viewer);
-  });
+  for (Session* viewer : viewers_) {
+    const auto is_visible = [viewer](std::string_view key) { return may_see(*viewer, key); };
+    const bool visible = line.keys.empty() ? viewer->account->readable.all()
+                                           : std::ranges::all_of(line.keys, is_visible);
+    if (viewer->closing || !visible) continue;
+    viewer->connection->out().append(line.text);
+    output_.check_message(*viewer);
+  }
 }
 
 }  // namespace kvorum::server

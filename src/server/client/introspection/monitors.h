@@ -39,7 +39,7 @@ class Monitors {
 
   LoopContext& loop_;
   OutputLimits& output_;
-  size_t count_ = 0;
+  std::vector<Session*> viewers_;
 };
 
 }  // namespace kvorum::server

@@ -173,13 +173,6 @@ bool Scheduler::cancel(Session& session, Cancel why) {
   return true;
 }
 
-Session* Scheduler::find_blocked(uint64_t session_id) const {
-  const auto found = std::ranges::find_if(waits_, [session_id](const Wait& wait) {
-    return wait.session != nullptr && wait.session->id == session_id;
-  });
-  return found != waits_.end() && found->session->requests.is_blocked() ? found->session : nullptr;
-}
-
 void Scheduler::retry(uint32_t slot) {
   const Wait& wait = waits_[slot];
   if (wait.waiter == nullptr) return;

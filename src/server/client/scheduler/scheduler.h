@@ -102,9 +102,6 @@ class Scheduler {
   // False if the session has no blocked request. kGone also forgets any other wait.
   bool cancel(Session& session, Cancel why);
 
-  // By its CLIENT ID. Null if that has no blocked request here.
-  Session* find_blocked(uint64_t session_id) const;
-
   AwaitedKeys& keys() { return keys_; }
   // For blocked reads of the history, whose names may be patterns.
   PubSub& names() { return names_; }

@@ -202,11 +202,16 @@ bool Users::are_shared() const {
 
 void Users::update_sessions(bool by_cluster) {
   std::map<std::shared_ptr<const Account>, bool> has_lost;
+  // Most sessions have the same account as the one before them.
+  std::shared_ptr<const Account> unchanged;
   loop_.sessions.for_each([&](Session& session) {
-    if (session.port->login != PortPolicy::Login::kUsers) return;
+    if (session.account == unchanged || session.port->login != PortPolicy::Login::kUsers) return;
     const std::shared_ptr<const Account> before = session.account;
     std::shared_ptr<const Account> now = find(before->user.name);
-    if (now == before) return;
+    if (now == before) {
+      unchanged = before;
+      return;
+    }
     if (now != nullptr && now->user.created != before->user.created) now = nullptr;
     const bool revoked = by_cluster && now != nullptr && logins_.is_revoked(session, now->user);
     if (revoked && !outlasts_its_login(session)) now = nullptr;
