@@ -147,31 +147,42 @@ std::vector<std::string> Catalog::library_names() {
   return names_in(kLibraryRows);
 }
 
+size_t Catalog::count_in(char table) {
+  size_t count = 0;
+  for_each(table, [&count](std::string_view, std::string_view) { ++count; });
+  return count;
+}
+
+size_t Catalog::library_count() {
+  return count_in(kLibraryRows);
+}
+
 size_t Catalog::function_count() {
-  return names_in(kFunctionRows).size();
+  return count_in(kFunctionRows);
 }
 
 Status Catalog::change_libraries(const std::vector<std::string>& removed,
                                  const std::vector<Library>& added) {
   const std::set<std::string_view> leaving(removed.begin(), removed.end());
   std::vector<std::string> removed_rows;
-  std::set<std::string> libraries;
-  std::set<std::string> functions;
   uint64_t bytes = 0;
   for_each(kLibraryRows, [&](std::string_view name, std::string_view value) {
     if (leaving.contains(name)) return removed_rows.push_back(catalog_row(kLibraryRows, name));
-    libraries.emplace(name);
-    bytes += value.size() - Digest::kDigits;
+    bytes += kItemBytes + value.size() - Digest::kDigits;
   });
   for_each(kFunctionRows, [&](std::string_view name, std::string_view value) {
     if (leaving.contains(value)) return removed_rows.push_back(catalog_row(kFunctionRows, name));
-    functions.emplace(name);
+    bytes += kItemBytes;
   });
+  std::set<std::string> libraries;
+  std::set<std::string> functions;
   for (const Library& library : added) {
-    if (!libraries.insert(library.name).second)
+    const bool stays = !leaving.contains(library.name) && find(kLibraryRows, library.name);
+    if (stays || !libraries.insert(library.name).second)
       return fail("ERR Library {} already exists", library.name);
     for (const std::string& name : library.functions) {
-      if (!functions.insert(lower_case(name)).second)
+      const std::optional<std::string_view> owner = find(kFunctionRows, lower_case(name));
+      if ((owner && !leaving.contains(*owner)) || !functions.insert(lower_case(name)).second)
         return fail("ERR Function {} already exists", name);
     }
     bytes += library.source.size();

@@ -39,6 +39,7 @@ class Catalog {
   std::optional<StoredLibrary> library(std::string_view name);
   std::optional<std::string> library_of(std::string_view function);
   std::vector<std::string> library_names();
+  size_t library_count();
   size_t function_count();
 
   struct Library {
@@ -64,6 +65,7 @@ class Catalog {
   using Visit = std::function<void(std::string_view name, std::string_view value)>;
   void for_each(char table, const Visit& visit);
   std::vector<std::string> names_in(char table);
+  size_t count_in(char table);
   std::optional<std::string_view> find(char table, std::string_view name);
 
   command::Keyspace& keys_;

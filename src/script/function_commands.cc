@@ -214,7 +214,7 @@ void function_stats(Keyspace& keys, Args, ReplyWriter& reply) {
   reply.bulk("LUA");
   reply.map(2);
   reply.bulk("libraries_count");
-  reply.integer(static_cast<int64_t>(catalog.library_names().size()));
+  reply.integer(static_cast<int64_t>(catalog.library_count()));
   reply.bulk("functions_count");
   reply.integer(static_cast<int64_t>(catalog.function_count()));
 }

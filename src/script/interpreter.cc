@@ -187,6 +187,14 @@ Result<const Program*> Interpreter::compile(const CostModel& cost_model, Program
   return &programs_.front().program;
 }
 
+Status Interpreter::check(const CostModel& cost_model, ProgramKind kind, std::string_view digest,
+                          std::string_view source) {
+  if (find(cost_model, kind, digest, source) != nullptr) return {};
+  const Result<Program> program = build(cost_model, kind, source);
+  heap_.trim();
+  return program.map([](const Program&) {});
+}
+
 size_t Interpreter::Cached::bytes() const {
   constexpr size_t kOverheadBytes = 512;
   return kOverheadBytes + program.image.unshared_bytes() + source.size();

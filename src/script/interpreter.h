@@ -28,6 +28,9 @@ class Interpreter {
   // Does nothing if find() would succeed. The error is a reply.
   Result<const Program*> compile(const CostModel& cost_model, ProgramKind kind,
                                  std::string_view digest, std::string_view source);
+  // Like compile(), but does not keep the program: its calls may all be on other threads.
+  Status check(const CostModel& cost_model, ProgramKind kind, std::string_view digest,
+               std::string_view source);
 
   struct Call {
     const Program& program;

@@ -86,7 +86,9 @@ void evalsha(Keyspace& keys, Args args, ReplyWriter& reply) {
 template <bool kKeep>
 void script_load(Keyspace& keys, Args args, ReplyWriter& reply) {
   const Digest digest = digest_of(args[2]);
-  if (compile_for(keys, ProgramKind::kScript, digest.text(), args[2], reply) == nullptr) return;
+  const Status valid = Interpreter::of_this_thread().check(
+      cost_model_at(keys.feature_level()), ProgramKind::kScript, digest.text(), args[2]);
+  if (!valid) return reply.error(valid.error().message);
   Catalog catalog(keys);
   if (kKeep) {
     const Status kept = catalog.keep_script(digest.text(), args[2]);
