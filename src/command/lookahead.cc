@@ -36,6 +36,18 @@ bool ends_with_only_member(const CommandSpec& spec, Args args) {
 
 }  // namespace
 
+void expect_keys_of(const Riders& riders, size_t first, Keyspace& keys,
+                    std::vector<std::string_view>& args) {
+  if (!has_many_keys(keys)) return;
+  std::array<std::string_view, Lookahead::kItems> names;
+  size_t count = 0;
+  const size_t end = riders[std::min(first + names.size(), riders.size()) - 1].end;
+  for (size_t number = riders[first].first; number < end && count < names.size(); ++number) {
+    if (riders.command(number, args).keys.first == 1) names[count++] = args[1];
+  }
+  keys.expect(std::span(names).first(count));
+}
+
 void expect_similar_reads(Keyspace& keys, const CommandSpec& spec, Args args,
                           std::string_view input) {
   std::array<std::string_view, Lookahead::kItems> words;

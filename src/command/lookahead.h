@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <string_view>
+#include <vector>
 
 #include "command/batch.h"
+#include "command/riders.h"
 #include "state/keyspace.h"
 
 namespace kvorum::command {
@@ -25,6 +27,10 @@ class Lookahead {
 
   BatchItem item_;  // a member so that its vectors keep their memory
 };
+
+// The same for the riders from `first` on. `args` is only a buffer.
+void expect_keys_of(const Riders& riders, size_t first, Keyspace& keys,
+                    std::vector<std::string_view>& args);
 
 // The same for a client's pipeline. `input` has the requests that follow this call, which are
 // likely to be of its kind.

@@ -2,6 +2,7 @@
 
 #include "base/splitmix64.h"
 #include "command/executable.h"
+#include "command/lookahead.h"
 
 namespace kvorum::command {
 
@@ -38,6 +39,7 @@ void RiderRunner::run(const Riders& riders, size_t item, const Keyspace& applier
   for (size_t next = out.replies.size(); next < riders.size() && riders[next].before_item <= item;
        ++next) {
     Keyspace keys(applier, revision, splitmix64(random_) + applier.now());
+    if (next % Lookahead::kItems == 0) expect_keys_of(riders, next, keys, args_);
     keys.set_work_limits(riders.work_limits);
     keys.set_uses(applier.uses(), riders[next].touches);
     trace_.begin(script_arguments, !out.scripts.empty());
