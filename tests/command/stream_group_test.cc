@@ -19,6 +19,23 @@ class StreamGroups : public CommandTest {
 };
 KVORUM_COMMAND_TESTS(StreamGroups);
 
+TEST_P(StreamGroups, SummarizeOnlyTheConsumersWithPendingEntriesByName) {
+  for (const char* name : {"idle", "z", "resting", "a"}) {
+    run(fmt::format("XGROUP CREATECONSUMER s g {}", name));
+  }
+  run("XADD s 4-0 n 4");
+  for (const char* name : {"z", "a", "z", "resting"}) {
+    run(fmt::format("XREADGROUP GROUP g {} COUNT 1 STREAMS s >", name));
+  }
+  run("XGROUP CREATE s next 0");
+  run("XREADGROUP GROUP next other STREAMS s >");
+  const char* const three = "[3, \"1-0\", \"3-0\", [[\"a\", \"1\"], [\"z\", \"2\"]]]";
+  expect_replies(run, {{"XACK s g 4-0", "1"},
+                       {"XPENDING s g", three},
+                       {"XNACK s g FAIL IDS 1 2-0", "1"},
+                       {"XPENDING s g", "[3, \"1-0\", \"3-0\", [[\"z\", \"2\"]]]"}});
+}
+
 TEST_P(StreamGroups, DeliverEachEntryToOneConsumer) {
   expect_replies(run,
                  {{"XREADGROUP GROUP g a COUNT 2 STREAMS s >",

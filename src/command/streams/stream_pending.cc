@@ -61,7 +61,7 @@ std::optional<PendingQuery> parse_xpending(Args args, ReplyWriter& reply) {
   return query;
 }
 
-void write_pending_summary(StreamGroup& group, ReplyWriter& reply) {
+void write_pending_summary(const Keyspace& keys, StreamGroup& group, ReplyWriter& reply) {
   reply.array(4);
   reply.integer(static_cast<int64_t>(group.pending()));
   if (group.pending() == 0) {
@@ -75,13 +75,15 @@ void write_pending_summary(StreamGroup& group, ReplyWriter& reply) {
   });
   reply.bulk(group.last_pending().to_string());
   GrowingArray consumers(reply);
-  group.for_each_consumer([&](uint32_t, const StreamConsumer& consumer) {
+  const auto add = [&](uint32_t, const StreamConsumer& consumer) {
     if (consumer.pending == 0) return;
     ReplyWriter& element = consumers.add();
     element.array(2);
     element.bulk(consumer.name);
     element.bulk(std::to_string(consumer.pending));
-  });
+  };
+  // A logged script is charged for all consumers.
+  keys.in_write() ? group.for_each_consumer(add) : group.for_each_busy_consumer(add);
   consumers.finish();
 }
 
@@ -123,7 +125,7 @@ void xpending(Keyspace& keys, Args args, ReplyWriter& reply) {
   Stream stream(keys, record->value);
   std::optional<StreamGroup> group = StreamGroup::find(stream, args[2]);
   if (!group) return write_no_key_or_group(args[1], args[2], reply);
-  if (args.size() == 3) return write_pending_summary(*group, reply);
+  if (args.size() == 3) return write_pending_summary(keys, *group, reply);
   write_pending_entries(keys, *group, *query, reply);
 }
 

@@ -243,6 +243,26 @@ void StreamGroup::for_each_consumer(const VisitConsumer& visit) {
   });
 }
 
+void StreamGroup::for_each_busy_consumer(const VisitConsumer& visit) {
+  const Joined joined = row(kPendingOf);
+  const std::string_view prefix = joined;
+  const auto first_from = [&](uint32_t from) {
+    uint32_t found = kNoConsumer;
+    body_.for_each(kGroupRows, consumer_row(kPendingOf, from),
+                   [&](std::string_view key, std::string_view) {
+                     if (key.starts_with(prefix)) found = get_u32_be(key.data() + prefix.size());
+                     return false;
+                   });
+    return found;
+  };
+  std::vector<std::pair<std::string_view, uint32_t>> by_name;
+  for (uint32_t number = first_from(0); number != kNoConsumer; number = first_from(number + 1)) {
+    by_name.emplace_back(consumer(number).name, number);
+  }
+  std::ranges::sort(by_name);
+  for (const auto& [name, number] : by_name) visit(number, consumer(number));
+}
+
 std::optional<PendingEntry> StreamGroup::find_pending(StreamId id) {
   const std::optional<std::string_view> entry = body_.find(kGroupRows, row(kPending, row_of(id)));
   return entry ? std::optional(read_pending(*entry)) : std::nullopt;

@@ -85,6 +85,8 @@ class StreamGroup {
   // In the order of names.
   using VisitConsumer = FunctionRef<void(uint32_t number, const StreamConsumer& consumer)>;
   void for_each_consumer(const VisitConsumer& visit);
+  // Reads only those that have pending entries.
+  void for_each_busy_consumer(const VisitConsumer& visit);
 
   uint64_t pending() const { return pending_; }
   std::optional<PendingEntry> find_pending(StreamId id);
