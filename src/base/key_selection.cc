@@ -1,5 +1,6 @@
 #include "base/key_selection.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvorum {
@@ -23,6 +24,7 @@ void append_bound(std::string& text, std::string_view bound) {
 
 bool is_range(std::string_view text) {
   if (!text.starts_with('[') || !text.ends_with(')')) return false;
+  if (text.find('\\') == std::string_view::npos) return text.find(']') == std::string_view::npos;
   size_t at = 1;
   for (; at + 1 < text.size(); at += text[at] == '\\' ? 2U : 1U) {
     if (text[at] == ']') return false;
@@ -33,14 +35,18 @@ bool is_range(std::string_view text) {
 Result<KeyBounds> parse_range(std::string_view text) {
   KeyBounds bounds;
   size_t commas = 0;
-  const bool framed = is_range(text);
-  for (size_t at = 1; framed && at + 1 < text.size(); ++at) {
-    if (text[at] == ',') {
+  std::string_view rest = is_range(text) ? text.substr(1, text.size() - 2) : "";
+  while (!rest.empty()) {
+    if (rest.front() == ',') {
       ++commas;
+      rest.remove_prefix(1);
       continue;
     }
-    if (text[at] == '\\') ++at;
-    (commas == 0 ? bounds.from : bounds.to) += text[at];
+    if (rest.front() == '\\') rest.remove_prefix(1);
+    const auto* const end = std::find_if(rest.begin() + 1, rest.end(),
+                                         [](char byte) { return byte == ',' || byte == '\\'; });
+    (commas == 0 ? bounds.from : bounds.to).append(rest.begin(), end);
+    rest = {end, rest.end()};
   }
   if (commas == 1) return bounds;
   return fail("a range is [<from>,<to>) with one comma: write a comma in a key as \\,");
