@@ -2,6 +2,8 @@
 if(TARGET kvorum AND NOT KVORUM_SANITIZE)
   kvorum_process_test(benchmarks.coverage SCRIPT sweep_test.py ARGUMENTS Coverage Plot SECONDS 1
     IMPORTS benchmarks/scenarios)
+  kvorum_process_test(benchmarks.crowds SCRIPT crowds_test.py SECONDS 5
+    IMPORTS benchmarks/scenarios LABELS long)
   if(KVORUM_BENCHMARKS)
     kvorum_process_test(benchmarks.cells SCRIPT sweep_test.py ARGUMENTS Cells SECONDS 15 LOAD 2
       IMPORTS benchmarks/scenarios

@@ -12,6 +12,7 @@ import unittest
 import cells
 import mixed_systems
 import peers
+import random_mixes
 import steps
 from common import harness
 from mixed_traffic import MIXES, strings
@@ -42,6 +43,13 @@ class Mixed(unittest.TestCase):
         for name, mix in MIXES.items():
             with self.subTest(name):
                 self.assertEqual(self.error_of(mix), "")
+
+    def test_a_seed_gives_one_mix_that_runs(self):
+        for seed in range(3):
+            mix = random_mixes.random_mix(seed)
+            self.assertEqual(mix, random_mixes.random_mix(seed))
+            self.assertNotEqual(mix.step, random_mixes.random_mix(seed + 1).step)
+            self.assertEqual(self.error_of(mix), "", mix.about)
 
     def test_a_wrong_reply_fails_the_mix(self):
         for name, error in {"get-expire": "answered with $4", "ioredis-pipeline": "INCR"}.items():
