@@ -197,6 +197,9 @@ kvorum_process_test(cluster.crossing SCRIPT crossing/crossing_test.py SECONDS 10
   LABELS cluster long ENVIRONMENT ${crossing_library})
 kvorum_process_test(cluster.crossing_all SCRIPT crossing/crossing_test.py ARGUMENTS --all
   SECONDS 600 LOAD 4 TIMEOUT 3600 LABELS cluster release ENVIRONMENT ${crossing_library})
+kvorum_process_test(cluster.crossing_threads SCRIPT crossing/crossing_test.py ARGUMENTS --all
+  SECONDS 600 LOAD 4 TIMEOUT 3600 LABELS cluster release
+  ENVIRONMENT ${crossing_library} KVORUM_IO_THREADS=4)
 kvorum_process_test(cluster.crash_points SCRIPT crossing/crash_points_test.py SECONDS 20 LOAD 2
   LABELS cluster long ENVIRONMENT ${crossing_library})
 kvorum_process_test(cluster.crash_points_all SCRIPT crossing/crash_points_test.py ARGUMENTS --all

@@ -17,4 +17,6 @@ if(NOT KVORUM_SANITIZE)
   kvorum_process_test(process.tools SCRIPT tools_test.py SECONDS 10 LABELS process long)
   kvorum_process_test(process.torture SCRIPT ../../tools/torture SECONDS 330 LOAD 3
     LABELS process release)
+  kvorum_process_test(process.torture_threads SCRIPT ../../tools/torture ARGUMENTS --io-threads 4
+    SECONDS 330 LOAD 3 LABELS process release)
 endif()

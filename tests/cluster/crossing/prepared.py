@@ -2,6 +2,7 @@
 their folders, and on the same ports, because the folders contain the members' addresses."""
 
 import functools
+import os
 import pathlib
 import random
 import shutil
@@ -21,6 +22,7 @@ OPTIONS = {
     "storage.min-free-bytes": "1MiB",
     "storage.checkpoint-interval-s": 3600,
     "watch.history.max-bytes": "256KiB",
+    "server.io-threads": os.environ.get("KVORUM_IO_THREADS", 0),
     "server.request-timeout-ms": 2000,
     "raft.secret": "shared-by-the-members-of-a-test",
     "raft.check-interval-s": 0,

@@ -313,6 +313,14 @@ class Clients(caches.Case):
         client.call("CLIENT", "NO-TOUCH", "ON")
         self.assertEqual([is_touched_by(name, "key") for name in ("GET", "TOUCH")], [0, 1])
 
+    def test_uses_outlast_a_planned_restart_but_not_a_later_crash(self):
+        options = ["--cache.lfu-log-factor", 0, "--cache.lfu-decay-minutes", 0]
+        server = self.start("--cache.policy", "allkeys-lfu", *options)
+        succeed(self.connect(server, 0), [("SET", "key", 1)] + [("GET", "key")] * 100)
+        self.assertEqual(server.stop(), 0)
+        self.assertEqual(self.connect(server.start(), 0).call("OBJECT", "FREQ", "key"), 105)
+        self.assertLess(self.connect(server.restart(), 0).call("OBJECT", "FREQ", "key"), 105)
+
     def test_redis_cli_finds_the_hot_keys(self):
         harness.require_program("redis-cli")
         options = ["--cache.lfu-log-factor", 0, "--cache.lfu-decay-minutes", 0]
