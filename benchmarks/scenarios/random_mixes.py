@@ -1,4 +1,4 @@
-"""Mixes that nobody has tuned to: a seed draws cells of the sweep, their shares, and the clients."""
+"""Mixes that nobody has tuned to. A seed draws cells of the sweep, their shares and clients."""
 
 import random
 
