@@ -306,18 +306,21 @@ TEST_P(ClientTrackingTest, BroadcastsFollowTheReplyOfTheChange) {
   }
 }
 
-// Changes that were made while nobody listened leave a gap, so the first ones come from the
-// history.
-TEST_P(ClientTrackingTest, TheFirstBroadcastFollowsItsReplyWhileOthersWrite) {
-  const std::jthread writer([this](const std::stop_token& stop) {
-    while (!stop.stop_requested()) other_.run("SET", "unwatched", "1");
+// With so short a queue, most changes are read from the history.
+TEST_P(ClientTrackingTest, BroadcastsFromTheHistoryFollowTheReplyOfTheChange) {
+  NodeHarness harness(GetParam(), [](Config& config) { config.watch.event_queue_size = 1; });
+  TrackingClient client(harness);
+  TestClient other(harness);
+  const std::jthread writer([&other](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      other.run("EVAL", "for i = 1, 200 do redis.call('SET', 'unwatched', i) end", "0");
+    }
   });
-  for (int i = 0; i < 300; ++i) {
-    ASSERT_EQ(client_.text("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"), "OK");
-    client_.raw().send("SET", "k", "1");
-    ASSERT_EQ(client_.raw().receive_text(), "OK");
-    ASSERT_EQ(client_.raw().receive_text(), invalidate("[\"k\"]"));
-    ASSERT_EQ(client_.text("CLIENT", "TRACKING", "OFF"), "OK");
+  ASSERT_EQ(client.text("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"), "OK");
+  for (int i = 0; i < 500; ++i) {
+    client.raw().send("SET", "k", "1");
+    ASSERT_EQ(client.raw().receive_text(), "OK");
+    ASSERT_EQ(client.raw().receive_text(), invalidate("[\"k\"]"));
   }
 }
 
