@@ -104,6 +104,17 @@ TEST_F(BatchOrderTest, ForgetsWhatItHeldWithTheTerm) {
   EXPECT_TRUE(released().empty());
 }
 
+TEST_F(BatchOrderTest, AGapBeforeARestartDoesNotHoldUpTheNextIncarnation) {
+  lead(4);
+  ASSERT_TRUE(hold(6));
+  ASSERT_TRUE(order_.hold(batch(3, 150), "batch 3"));
+  ASSERT_TRUE(order_.hold(batch(1, 200), "batch 1"));
+  ASSERT_TRUE(order_.hold(batch(2, 200), "batch 2"));
+  EXPECT_EQ(released(), (std::vector<uint64_t>{1, 2}));
+  EXPECT_TRUE(released().empty());
+  EXPECT_EQ(order_.turn_of(batch(5)), Turn::kKnown);
+}
+
 TEST_F(BatchOrderTest, GoesOnAfterABatchThatWasSpent) {
   lead(4);
   order_.proposed(batch(5), raft::Index(11));

@@ -71,7 +71,11 @@ bool BatchOrder::release(raft::NodeId node, Proposals& proposals, const Propose&
     const size_t bytes = data.size();
     const command::BatchIdentity identity{node, place.first, place.second};
     const Turn turn = turn_of(identity);
-    if (turn == Turn::kOutOfOrder) return true;
+    if (turn == Turn::kOutOfOrder) {
+      // If the node has restarted, the missing batch never comes.
+      next = proposals.held.upper_bound({place.first, UINT64_MAX});
+      continue;
+    }
     if (turn == Turn::kNow && !propose(identity, data)) return false;
     held_bytes_ -= bytes;
     next = proposals.held.erase(next);
