@@ -16,6 +16,8 @@ namespace kvorum::etcd {
 namespace {
 
 constexpr std::chrono::milliseconds kRemovalPollPeriod{50};
+// The removal goes on after a change of leader.
+constexpr std::chrono::seconds kRemovalLeaderlessMax{3};
 
 bool lacks_permission(const Reply& reply) {
   return !reply && (reply.error().kind == client::ErrorKind::kUnauthenticated ||
@@ -88,6 +90,7 @@ class UnaryCall final : public grpc::CallHandler {
   const Begin begin_;
   std::shared_ptr<Login> login_;
   const Monotonic began_at_ = context_.loop.now();
+  Monotonic had_leader_at_{0};  // while a compaction waits
   bool has_request_ = false;
   std::string read_;  // a read may have to be repeated
   QueryHandle query_;
@@ -179,6 +182,7 @@ void UnaryCall::compact(std::string_view request) {
   if (!compaction) return;
   if (!compaction->physical || request.size() > kWriteBytesMax) return write(kCompact, request);
   const auto done = [this, revision = compaction->revision](const Reply& reply) {
+    had_leader_at_ = context_.loop.now();
     reply ? await_removal(revision) : respond(reply, false);
   };
   query_ = login_->link(Lane::kWrites).ask(kCompact, std::string(request), done);
@@ -187,7 +191,9 @@ void UnaryCall::compact(std::string_view request) {
 void UnaryCall::await_removal(int64_t revision) {
   with_summary([this, revision](const Summary& summary) {
     if (summary.removed_to >= revision) return respond(summary.revision, {});
-    if (!context_.backend.has_leader()) return end(status_of(Fault::kTimeout));
+    const Monotonic now = context_.loop.now();
+    if (context_.backend.has_leader()) had_leader_at_ = now;
+    if (now - had_leader_at_ > kRemovalLeaderlessMax) return end(status_of(Fault::kTimeout));
     timer_ =
         std::make_unique<net::Timer>(context_.loop, [this, revision] { await_removal(revision); });
     timer_->once(kRemovalPollPeriod);
