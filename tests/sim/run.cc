@@ -14,11 +14,12 @@ namespace {
 using namespace kvorum::sim;
 
 constexpr std::string_view kUsage =
-    "usage: sim_run [--seconds N] [--seed S] [--mutation NAME] [--with NAME]... [--without "
-    "NAME]...\n"
+    "usage: sim_run [--seconds N] [--seed S] [--runs N] [--mutation NAME]\n"
+    "               [--with NAME]... [--without NAME]...\n"
     "               [--working-sets] [--replicas N] [--fleet] [--lose-founder] [--trace]\n"
     "  --seconds   of new seeds, drawn from the clock (20)\n"
     "  --seed      this one alone, which runs as it did the first time\n"
+    "  --runs      with --seed: so many seeds from that one on, in one process (1)\n"
     "  --mutation  with a deliberate bug (cluster/mutation.h, fleet/disasters.h)\n"
     "  --with, --without   a hazard: rollbacks, wrong_clocks, unequal_options, hanging_disks,\n"
     "              low_disks, old_folders, founding, wiped_disks, moves,\n"
@@ -69,7 +70,8 @@ struct Arguments {
   bool loses_founder = false;
   fleet::Bug bug = fleet::Bug::kNone;
   uint64_t seconds = 20;
-  bool one_seed = false;
+  uint64_t runs = 1;
+  bool has_seed = false;
   bool usable = true;
 };
 
@@ -97,11 +99,13 @@ Arguments parse(int count, char** values) {
     const char* value = values[++i];
     if (name == "--seconds") {
       arguments.seconds = std::strtoull(value, nullptr, 10);
+    } else if (name == "--runs") {
+      arguments.runs = std::strtoull(value, nullptr, 10);
     } else if (name == "--replicas") {
       arguments.options.replicas = std::strtoull(value, nullptr, 10);
     } else if (name == "--seed") {
       arguments.options.seed = std::strtoull(value, nullptr, 10);
-      arguments.one_seed = true;
+      arguments.has_seed = true;
     } else if (name == "--with" || name == "--without") {
       arguments.usable &= set_hazard(arguments.options.hazards, value, name == "--with");
     } else if (name == "--mutation") {
@@ -130,7 +134,7 @@ int main(int count, char** values) {
     fmt::print(stderr, "{}", kUsage);
     return 2;
   }
-  if (!arguments.one_seed) arguments.options.seed = new_seed();
+  if (!arguments.has_seed) arguments.options.seed = new_seed();
   const auto begin = Clock::now();
   SimulationReport sum;
   fleet::Report fleets;
@@ -148,7 +152,8 @@ int main(int count, char** values) {
     }
     ++runs;
     ++arguments.options.seed;
-  } while (!arguments.one_seed && Clock::now() - begin < std::chrono::seconds(arguments.seconds));
+  } while (arguments.has_seed ? runs < arguments.runs
+                              : Clock::now() - begin < std::chrono::seconds(arguments.seconds));
   const std::chrono::duration<double> elapsed = Clock::now() - begin;
   fmt::print("{}\n", arguments.runs_fleets ? fleets.text() : describe(sum, runs, elapsed.count()));
   return 0;

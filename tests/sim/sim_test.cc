@@ -164,6 +164,7 @@ TEST(CostlySimulation, PassesEverySeedThatFailedOnce) {
 TEST(Simulation, IsTheSameForTheSameSeed) {
   for (int seed = scaled(3, 3, 4); seed <= 4; ++seed) {
     SimulationOptions options;
+    options.hazards.etcd = seed == 3;
     options.seed = static_cast<uint64_t>(seed);
     SimulationReport first;
     SimulationReport second;

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <chrono>
+#include <list>
 #include <memory>
 #include <string>
-#include <unordered_set>
 
 #include "frontend/etcd/backend.h"
 #include "frontend/etcd/counters.h"
@@ -37,7 +37,7 @@ struct Context {
   Logins logins{backend};
   const std::unique_ptr<Link> slices = backend.own_link();
   Feed feed{loop, backend};
-  std::unordered_set<Stream*> streams = {};
+  std::list<Stream*> streams = {};
 };
 
 }  // namespace kvorum::etcd

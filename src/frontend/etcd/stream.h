@@ -28,10 +28,9 @@ class Stream : public grpc::CallHandler {
         call_(call),
         login_(std::move(login)),
         outbox_(call, *context.slices, *context.counters, true),
-        requires_leader_(requires_leader(call)) {
-    context.streams.insert(this);
-  }
-  ~Stream() override { context_.streams.erase(this); }
+        requires_leader_(requires_leader(call)),
+        place_(context.streams.insert(context.streams.end(), this)) {}
+  ~Stream() override { context_.streams.erase(place_); }
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
@@ -61,6 +60,7 @@ class Stream : public grpc::CallHandler {
 
  private:
   const bool requires_leader_;
+  const std::list<Stream*>::iterator place_;
 };
 
 std::shared_ptr<grpc::CallHandler> make_watch_stream(Context& context, grpc::Call& call,

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <set>
 #include <unordered_map>
-#include <unordered_set>
 
 #include "frontend/etcd/stream.h"
 #include "grpc/protobuf.h"
@@ -93,7 +93,7 @@ class WatchStream final : public Stream, private Watcher {
   int64_t next_id_ = 0;
   size_t held_bytes_ = 0;
 
-  std::unordered_set<Watch*> parked_;
+  std::map<int64_t, Watch*> parked_;  // by id
   // The watch that lacked most when the stream had room again. Others cannot crowd it out.
   const Watch* first_served_ = nullptr;
 
@@ -242,7 +242,7 @@ void WatchStream::cancel(int64_t id) {
 void WatchStream::remove(OwnWatch& watch) {
   held_bytes_ -= bytes_of(watch.topic->key);
   feed().remove(watch);
-  parked_.erase(&watch);
+  parked_.erase(watch.id);
   if (first_served_ == &watch) first_served_ = nullptr;
   watches_.erase(int64_t{watch.id});
 }
@@ -276,7 +276,7 @@ bool WatchStream::takes_events(Watch& watch) {
   const bool is_first = first_served_ == &watch;
   if (is_first) first_served_ = nullptr;
   if (has_access() && (is_first || outbox_.backlog_bytes() < kEventBacklogBytesMax)) return true;
-  parked_.insert(&watch);
+  parked_.emplace(watch.id, &watch);
   has_access() ? call_.want_drained() : check_access();
   return false;
 }
@@ -300,8 +300,9 @@ void WatchStream::on_drained() {
 
 void WatchStream::resume_parked() {
   if (parked_.empty()) return;
-  first_served_ = *std::ranges::min_element(parked_, {}, &Watch::next);
-  for (Watch* watch : std::exchange(parked_, {})) feed().resume(*watch);
+  const auto next_of = [](const auto& parked) { return parked.second->next(); };
+  first_served_ = std::ranges::min_element(parked_, {}, next_of)->second;
+  for (const auto& [id, watch] : std::exchange(parked_, {})) feed().resume(*watch);
 }
 
 // A client resumes all watches of the stream behind this revision. So each must have all events up

@@ -18,8 +18,7 @@ constexpr std::chrono::milliseconds kEtcdProgressInterval{200};
 
 }  // namespace
 
-// Like etcd::SocketLink. Its queries only leave after the step, in the order of the links, because
-// the service visits its streams in the order of their addresses.
+// Like etcd::SocketLink. Its queries leave after the step.
 class SimEtcdPort::PipeLink final : public etcd::Link {
  public:
   PipeLink(SimEtcdPort& port, const server::PortPolicy& policy)
