@@ -95,12 +95,11 @@ bool Node::paused() const {
 }
 
 Time Node::time_awake() const {
-  return std::max(world_.now(), paused_until_) - time_paused_;
+  return std::max(world_.now(), deferred_until_) - time_paused_;
 }
 
 void Node::recover_from_faults() {
   delays_ = {kMillisecond / 5, kMillisecond, kMillisecond, kMillisecond};
-  if (paused()) time_paused_ -= paused_until_ - world_.now();
   paused_until_ = std::min(paused_until_, world_.now());
   disk_hangs_until_ = std::min(disk_hangs_until_, world_.now());
   set_disk_low(false);
@@ -299,10 +298,10 @@ void Node::when_awake(Time delay, std::function<void()> act) {
 void Node::pause(Time duration) {
   world_.trace("n{} stands still for {} ms", id_, duration / kMillisecond);
   if (!paused()) paused_from_ = world_.now();
-  const Time until = world_.now() + duration;
-  time_paused_ +=
-      until - std::max(paused_until_, world_.now());  // the previous pause may have been cut short
-  paused_until_ = until;
+  paused_until_ = world_.now() + duration;
+  const Time counted_until = std::max(deferred_until_, world_.now());
+  deferred_until_ = std::max(counted_until, paused_until_);
+  time_paused_ += deferred_until_ - counted_until;
 }
 
 void Node::hang_disk(Time duration) {

@@ -235,6 +235,8 @@ class Node final : public replica::ClientGateway, public replica::PeerGateway {
   Time paused_until_ = 0;
   Time paused_from_ = 0;
   Time time_paused_ = 0;
+  // A pause may be cut short, but what it has deferred still waits for its planned end.
+  Time deferred_until_ = 0;
   Time disk_hangs_until_ = 0;
   Time trouble_until_ = 0;
   std::optional<FolderCopy> old_folder_;
