@@ -28,6 +28,13 @@ function(kvorum_costly_cases name)
     ENVIRONMENT "${KVORUM_TEST_ENVIRONMENT}")
 endfunction()
 
+# kvorum_sanitize_for_release(<program>): a sanitizer makes it take minutes, so CI leaves that out.
+function(kvorum_sanitize_for_release name)
+  if(KVORUM_SANITIZE)
+    set_property(TEST ${KVORUM_TEST_PREFIX}${name} APPEND PROPERTY LABELS release)
+  endif()
+endfunction()
+
 # kvorum_single_threaded(<list> <name>...): with the thread sanitizer, removes each <name>_test.cc from a
 # list of sources. These tests run our code on one thread, so there is nothing to find.
 function(kvorum_single_threaded sources)

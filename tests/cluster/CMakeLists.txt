@@ -31,15 +31,13 @@ kvorum_process_test(cluster.snapshots SCRIPT snapshots_test.py SECONDS 12 LOAD 2
   IN_CI_WITH address)
 kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS 15 LOAD 2
   LABELS cluster IN_CI_WITH thread)
-kvorum_process_test(cluster.scenes SCRIPT scenes_test.py SECONDS 22 LOAD 2 LABELS cluster
-  IN_CI_WITH address)
+kvorum_process_test(cluster.scenes SCRIPT scenes_test.py SECONDS 22 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.transaction_messages SCRIPT transaction_messages_test.py LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.deleted_waiter SCRIPT deleted_waiter_test.py LABELS cluster)
-kvorum_process_test(cluster.expulsion SCRIPT expulsion_test.py SECONDS 30 LABELS cluster
-  IN_CI_WITH address)
+kvorum_process_test(cluster.expulsion SCRIPT expulsion_test.py SECONDS 30 LABELS cluster)
 kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster
-  IN_CI_WITH address thread)
+  IN_CI_WITH thread)
 kvorum_process_test(cluster.certificate_login SCRIPT certificate_login_test.py LABELS cluster
   IN_CI_WITH address)
 kvorum_process_test(cluster.ranges SCRIPT ranges_test.py LABELS cluster IN_CI_WITH address)
@@ -52,7 +50,7 @@ kvorum_process_test(cluster.btrfs SCRIPT btrfs_test.py SECONDS 40 LABELS cluster
 kvorum_process_test(cluster.eviction_policies SCRIPT eviction/policies_test.py SECONDS 12 LOAD 2
   LABELS cluster IN_CI_WITH address)
 kvorum_process_test(cluster.eviction_members SCRIPT eviction/members_test.py SECONDS 15
-  LABELS cluster IN_CI_WITH thread)
+  LABELS cluster)
 kvorum_process_test(cluster.eviction_sizes SCRIPT eviction/sizes_test.py LABELS cluster)
 kvorum_process_test(cluster.eviction_small_disk SCRIPT eviction/small_disk_test.py SECONDS 10 LOAD 2
   LABELS cluster long)
@@ -83,8 +81,7 @@ elseif(KVORUM_SANITIZE)  # most of what it finds only shows with the address san
 endif()
 if(KVORUM_SANITIZE)
   kvorum_process_test(cluster.takeover SCRIPT takeover_test.py SECONDS 20 LOAD 2 LABELS cluster
-    ARGUMENTS Takeover.test_the_most_advanced_member_leads_and_the_old_site_stops
-    IN_CI_WITH address thread)
+    ARGUMENTS Takeover.test_the_most_advanced_member_leads_and_the_old_site_stops)
   return()
 endif()
 

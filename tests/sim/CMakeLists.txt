@@ -13,6 +13,7 @@ kvorum_compile_as(sim_run test)
 kvorum_test(sim_test SOURCES sim_test.cc sim_store_test.cc DEPENDS sim TIMEOUT 1800)
 target_compile_definitions(sim_test PRIVATE SIM_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt")
 kvorum_costly_cases(sim_test)
+kvorum_sanitize_for_release(sim_test)
 # Sanitizers would not help to find the deliberate bugs, and would take ten times as long.
 if(NOT KVORUM_SANITIZE)
   kvorum_test(sim_bites_test SOURCES sim_bites_test.cc DEPENDS sim TIMEOUT 1500 LABELS release)

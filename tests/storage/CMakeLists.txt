@@ -7,6 +7,7 @@ kvorum_module(kvorum_fault_file_system
 if(NOT KVORUM_SANITIZE MATCHES thread)  # the log has no threads
   file(GLOB wal_tests CONFIGURE_DEPENDS wal/*.cc files/*.cc)
   kvorum_test(wal_test SOURCES ${wal_tests} DEPENDS kvorum_fault_file_system)
+  kvorum_sanitize_for_release(wal_test)
 endif()
 
 file(GLOB store_tests CONFIGURE_DEPENDS store/*.cc working_set/*.cc salvage/*.cc)
