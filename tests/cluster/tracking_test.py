@@ -5,6 +5,7 @@ meanwhile."""
 
 import random
 import threading
+import time
 import unittest
 
 from tests.clients import harness
@@ -52,6 +53,25 @@ class CachingClient:
         """Waits until it is told to forget `key`."""
         while key in self.cache:
             self.heed(self.client.read())
+
+
+class Beginning(unittest.TestCase):
+    def test_a_key_that_is_read_behind_its_write_stays_tracked(self):
+        """Tracking begins during a slow write, so the next changes come from the history."""
+        server = self.enterContext(harness.running("kvorum", "--server.io-threads", "3"))
+        client, other = (self.enterContext(server.client()) for _ in range(2))
+        client.call("HELLO", 3)
+        transaction = [("MULTI",), ("SET", "k", 1), ("GET", "k"), ("GET", "z"), ("EXEC",)]
+        for number in range(300):
+            other.send("EVAL", "redis.call('SET', 'slow', 1) for i = 1, 1000000 do end", 0)
+            time.sleep(0.002 * (number % 4 + 1))
+            client.pipeline([("CLIENT", "TRACKING", "ON"), ("GET", "k"), *transaction])
+            self.assertIsNone(other.reply())
+            self.assertEqual(client.message()[1], [b"k"])
+            for key in (b"k", b"z"):
+                other.call("SET", key, 2)
+            self.assertEqual([client.message()[1] for _ in range(2)], [[b"k"], [b"z"]])
+            client.call("CLIENT", "TRACKING", "OFF")
 
 
 class Tracking(unittest.TestCase):

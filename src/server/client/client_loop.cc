@@ -172,6 +172,8 @@ bool ClientLoop::drain() {
 void ClientLoop::handle(replica::BatchOutcome& outcome) {
   node().state.commit_times.note(writes_.age(outcome.batch));
   if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
+  // A change that passed after its reply would end the tracking of a key that was read behind it.
+  if (tracking_.active() && subscribers_.feed().is_behind()) catch_up();
   const bool timed_out = outcome.timed_out;
   writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
@@ -346,8 +348,7 @@ void ClientLoop::finish_turn() {
   pacing_.finish_turn();
   memory_.check();
   subscribers_.run_held();
-  if (subscribers_.feed().is_behind()) tracking_.expect_own_changes();
-  subscribers_.catch_up();
+  catch_up();
   scheduler_.retry_woken();
   streams_.finish_turn();
   // 3. Send what those have left for others: invalidations, the pops of waiters, messages, and
@@ -373,6 +374,11 @@ void ClientLoop::finish_turn() {
     deadline_timer_.once(
         std::chrono::ceil<std::chrono::milliseconds>(std::max(next - now(), Monotonic(0))));
   }
+}
+
+void ClientLoop::catch_up() {
+  if (subscribers_.feed().is_behind()) tracking_.expect_own_changes();
+  subscribers_.catch_up();
 }
 
 // The program around an embedded node may read without this loop.
