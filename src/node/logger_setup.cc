@@ -125,6 +125,13 @@ void explain_lack_of_memory() {
     if (const std::exception_ptr error = std::current_exception()) std::rethrow_exception(error);
   } catch (const std::bad_alloc&) {
     overflow::die_if_enabled();
+  } catch (const std::system_error& error) {
+    // A thread that finds no memory for its stack fails as if there were too many.
+    constexpr uint64_t kExhaustedBytes = 8 << 20;
+    if (error.code() == std::errc::resource_unavailable_try_again &&
+        overflow::room_bytes() < kExhaustedBytes) {
+      overflow::die_if_enabled();
+    }
   } catch (...) {
     return;
   }
