@@ -17,6 +17,12 @@ if(TARGET kvorum AND NOT KVORUM_SANITIZE)
     kvorum_process_test(benchmarks.etcd_api SCRIPT etcd_api_test.py SECONDS 12 LOAD 2
       IMPORTS benchmarks/scenarios
       LABELS long ENVIRONMENT KVORUM_ETCD_LOAD=${CMAKE_BINARY_DIR}/benchmarks/etcd_load)
+    # The other interfaces need wrk or dnsperf, which are not among the packages for tests.
+    kvorum_process_test(benchmarks.interfaces SCRIPT ../../benchmarks/scenarios/interfaces
+      ARGUMENTS --load ${CMAKE_BINARY_DIR}/benchmarks/command_load
+        --embedded-load ${CMAKE_BINARY_DIR}/benchmarks/embedded_load
+        --interfaces tls library --sizes 256 --keys 100 --rounds 1 --seconds 0.2
+      SECONDS 6 LOAD 2 LABELS long)
     kvorum_process_test(benchmarks.resume SCRIPT ../../benchmarks/scenarios/resume
       ARGUMENTS --kvorum ${CMAKE_BINARY_DIR}/kvorum --load ${CMAKE_BINARY_DIR}/benchmarks/watch_load
         --out ${CMAKE_CURRENT_BINARY_DIR}/resume --rounds 1 --watchers 200 --away 0.5 --without-etcd
