@@ -34,11 +34,13 @@ class Mix:
     def with_waitaof(self) -> "Mix":
         """Waits after each step until the master and a replica have synced."""
         length = len(commands(self.step))
+        step = f"{self.step}; WAITAOF 1 1 0 => *2"
+        if self.in_flight < length:
+            return dataclasses.replace(self, step=step)
         steps_in_flight = self.in_flight // length
         # Valkey 9.1 may never execute a request that it had read only partly when WAITAOF blocked.
         if steps_in_flight * len(self.step) > PEER_READ_BYTES:
             steps_in_flight = 1
-        step = f"{self.step}; WAITAOF 1 1 0 => *2"
         return dataclasses.replace(self, step=step, in_flight=steps_in_flight * (length + 1))
 
 

@@ -16,6 +16,7 @@ import random_mixes
 import steps
 from common import harness
 from mixed_traffic import MIXES, strings
+from recorded_mixes import RECORDED_MIXES
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOAD = os.environ.get("KVORUM_COMMAND_LOAD", ROOT / "build/release/benchmarks/command_load")
@@ -44,6 +45,18 @@ class Mixed(unittest.TestCase):
             with self.subTest(name):
                 self.assertEqual(self.error_of(mix), "")
 
+    def test_every_recorded_mix_gets_its_answers(self) -> None:
+        generator = steps.Generator(pathlib.Path(LOAD))
+        with peers.System(peers.KVORUM) as system:
+            system.start()
+            for name, mix in RECORDED_MIXES.items():
+                with self.subTest(name), system.running() as port:
+                    system.call("FLUSHALL")
+                    for fill in mix.fills:
+                        generator.fill(port, fill, mix.keys)
+                    shape = steps.Shape(mix.connections, mix.in_flight, steps=2 * mix.connections)
+                    generator.run(port, mix.step, mix.keys, shape, harness.REPLY_SECONDS)
+
     def test_a_seed_gives_one_mix_that_runs(self):
         for seed in range(3):
             mix = random_mixes.random_mix(seed)
@@ -62,6 +75,10 @@ class Mixed(unittest.TestCase):
             both = (mix, mix.with_waitaof())
             plain, waiting = (each.in_flight / len(steps.commands(each.step)) for each in both)
             self.assertEqual(waiting, 1 if name == "set-4k" else plain, name)
+
+    def test_waitaof_keeps_a_pipeline_that_is_shorter_than_a_step(self) -> None:
+        mix = RECORDED_MIXES["kombu"]
+        self.assertEqual(mix.with_waitaof().in_flight, mix.in_flight)
 
     def test_a_follower_on_a_slow_disk_is_compared_with_a_peer(self):
         harness.require_program("redis-server")
