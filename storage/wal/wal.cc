@@ -23,6 +23,8 @@ using wal::Segment;
 // before is cheaper, because the file system has no metadata to write. For large frames this does
 // not pay off: their space would be written twice.
 constexpr uint64_t kZeroedFrameMax = 16 << 10;
+// So many frames after a large one get no zeros either, because the next large one would fill them.
+constexpr uint64_t kFramesNearLargeOne = 8;
 // That delays one in 512 single writes, by about as long as a few syncs take.
 constexpr uint64_t kZerosAhead = 256 << 10;
 static_assert(kZeroedFrameMax + kZerosAhead + 2 * kDiskBlockBytes <= BlockBuffer::kSmallBytes);
@@ -181,8 +183,9 @@ class SegmentedWal final : public Wal {
   }
 
   // Up to where zeros should follow the frame, which ends at `end`.
-  uint64_t end_of_zeros(uint64_t end) const {
-    if (end <= written_ || frame_.disk_bytes() > kZeroedFrameMax) return end;
+  uint64_t end_of_zeros(uint64_t end) {
+    if (frame_.disk_bytes() > kZeroedFrameMax) zeros_from_ = next_frame_ + 1 + kFramesNearLargeOne;
+    if (end <= written_ || next_frame_ < zeros_from_) return end;
     return std::min(end + kZerosAhead, newest_.file_bytes);
   }
 
@@ -362,6 +365,7 @@ class SegmentedWal final : public Wal {
   std::string last_block_;  // what newest_ has in its last, incomplete block; empty if unknown
   uint64_t written_ = 0;    // newest_ was written up to here, if only with zeros
   uint64_t next_frame_;
+  uint64_t zeros_from_ = 0;  // the first frame that zeros may follow
   raft::EntryId last_;
   raft::HardState hard_state_;
   FrameBuilder frame_;

@@ -361,8 +361,11 @@ TEST_F(WalAppend, LargeFramesAreWrittenOnce) {
   const uint64_t writes = files_.count(Operation::kWrite);
   for (uint64_t i = 1; i <= 3; ++i) append(wal(), {make_entry(1, i, std::string(100'000, 'x'))});
   EXPECT_EQ(files_.count(Operation::kWrite), writes + 3);
-  append(wal(), {make_entry(1, 4)});
-  EXPECT_EQ(files_.count(Operation::kWrite), writes + 5);
+  // Small frames get zeros only once the large ones seem to have ended.
+  for (uint64_t i = 4; i <= 11; ++i) append(wal(), {make_entry(1, i)});
+  EXPECT_EQ(files_.count(Operation::kWrite), writes + 11);
+  append(wal(), {make_entry(1, 12)});
+  EXPECT_EQ(files_.count(Operation::kWrite), writes + 13);
 }
 
 TEST_F(WalAppend, NoRoomForZerosIsNoReasonToRefuseAFrame) {
