@@ -206,15 +206,7 @@ Status FrozenFiles::add_folder(const std::string& folder) {
 Result<std::unique_ptr<WtConnection>> FrozenFiles::connect(StoreOptions options,
                                                            Presence presence) {
   options.readers_max = 1;
-  opening() = this;
-  auto connection = open_tables(options, presence);
-  opening() = nullptr;
-  return connection;
-}
-
-FrozenFiles*& FrozenFiles::opening() {
-  thread_local FrozenFiles* files = nullptr;
-  return files;
+  return open_tables(options, presence, this);
 }
 
 }  // namespace kvorum::storage

@@ -33,9 +33,6 @@ class FrozenFiles : public WT_FILE_SYSTEM {
   // Called as the engine opens. Its own errors do not name the file that has failed.
   void report_to(WtFiles& reporter) { reporter_ = &reporter; }
 
-  // The files that wiredtiger_open() uses on this thread. Null: the usual ones.
-  static FrozenFiles*& opening();
-
  private:
   struct Content;
   struct Handle;

@@ -406,8 +406,7 @@ StoreStats WtStore::stats() {
 }  // namespace
 
 void Store::warm_up() {
-  // This folder can't exist, so opening fails right after the one-time initialization.
-  (void)WtConnection::open("/dev/null/none", "use_environment=false", {});
+  warm_up_engine();
 }
 
 Result<AppliedState> Store::verify(const std::string& folder, uint64_t cache_bytes) {

@@ -264,13 +264,14 @@ Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, P
       return tl::unexpected(removed.error());
     }
   }
-  return open_tables(options, presence);
+  return open_tables(options, presence, nullptr);
 }
 
-Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence) {
+Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence,
+                                                  FrozenFiles* frozen) {
   const std::string& folder = options.folder;
   auto connection = WtConnection::open(folder, engine_options(options), options.log,
-                                       options.disk_full, options.watch);
+                                       options.disk_full, options.watch, frozen);
   if (!connection) return connection;
   if (Status ready = prepare_tables(**connection, options, presence); !ready) {
     return tl::unexpected(ready.error());

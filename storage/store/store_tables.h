@@ -21,7 +21,8 @@ enum class Presence : uint8_t { kMakeIfMissing, kMustExist, kOnlyMeta };
 // The engine gets all of `options.cache_bytes`.
 Result<std::unique_ptr<WtConnection>> open_engine(const StoreOptions& options, Presence presence);
 // The same without examining the folder first.
-Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence);
+Result<std::unique_ptr<WtConnection>> open_tables(const StoreOptions& options, Presence presence,
+                                                  FrozenFiles* frozen);
 
 // The table of element rows is created when the first one is written, because older versions do not
 // open a store that has it.

@@ -43,6 +43,7 @@ namespace {
 constexpr size_t kTransferMax = size_t{1} << 30;
 
 thread_local WtFiles* opening_files = nullptr;
+thread_local FrozenFiles* opening_frozen = nullptr;
 
 struct OpenFile : WT_FILE_HANDLE {
   explicit OpenFile(int descriptor) : WT_FILE_HANDLE{}, number(descriptor), content(descriptor) {}
@@ -310,8 +311,9 @@ WtFiles::WtFiles(DiskFull disk_full, const EngineWatch& watch)
   fs_size = size_of_named;
 }
 
-WtFiles::Opening::Opening(WtFiles& files) {
+WtFiles::Opening::Opening(WtFiles& files, FrozenFiles* frozen) {
   opening_files = &files;
+  opening_frozen = frozen;
 }
 
 WtFiles::Opening::~Opening() {
@@ -332,9 +334,9 @@ std::string WtFiles::engine_options() {
 int WtFiles::install(WT_CONNECTION* connection) {
   CHECK(opening_files != nullptr, "an engine is opened by WtConnection alone");
   opening_files->engine_ = connection->get_extension_api(connection);
-  if (FrozenFiles* frozen = FrozenFiles::opening()) {
-    frozen->report_to(*opening_files);
-    return connection->set_file_system(connection, frozen, nullptr);
+  if (opening_frozen != nullptr) {
+    opening_frozen->report_to(*opening_files);
+    return connection->set_file_system(connection, opening_frozen, nullptr);
   }
   return connection->set_file_system(connection, opening_files, nullptr);
 }

@@ -17,6 +17,8 @@
 
 namespace kvorum::storage {
 
+class FrozenFiles;
+
 class WtFiles : public WT_FILE_SYSTEM {
  public:
   // Without `disk_full`, a full disk is reported to the engine.
@@ -26,10 +28,11 @@ class WtFiles : public WT_FILE_SYSTEM {
 
   // Added to the configuration of an engine that uses these files.
   static std::string engine_options();
-  // While an Opening exists, wiredtiger_open() on this thread uses these files.
+  // While an Opening exists, wiredtiger_open() on this thread uses these files, or `frozen` if that
+  // is not null.
   class Opening {
    public:
-    explicit Opening(WtFiles& files);
+    Opening(WtFiles& files, FrozenFiles* frozen);
     ~Opening();
     Opening(const Opening&) = delete;
     Opening& operator=(const Opening&) = delete;

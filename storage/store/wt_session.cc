@@ -1,10 +1,35 @@
 #include "storage/store/wt_session.h"
 
+#include <pthread.h>
+
+#include "base/background.h"
 #include "base/check.h"
+#include "base/compartment.h"
 #include "base/damage.h"
 #include "base/overflow.h"
 
 namespace kvorum::storage {
+namespace {
+
+// The threads that the engine starts in `work` inherit a name and a pace from their creator. They
+// mostly write the pages of write-backs, so they must yield to clients as those do.
+void run_as_engine(const std::function<void()>& work) {
+  const auto run = [&work] {
+    // The caller waits, so it must be the one that halts.
+    const Compartment::Scope awaited(Compartment::current(), Compartment::Owner::kHost);
+    pthread_setname_np(pthread_self(), "engine");
+    keep_pace(Pace::kPolite);
+    try {
+      run_contained(work);
+    } catch (const Compartment::Failed&) {
+      return;
+    }
+  };
+  start_thread(run, Stack::kShallow).join();
+  halt_if_failed();
+}
+
+}  // namespace
 
 std::string wt_error(int code) {
   return wiredtiger_strerror(code);
@@ -67,15 +92,29 @@ int WtEvents::on_message(WT_EVENT_HANDLER* self, WT_SESSION*, const char* text) 
   return 0;
 }
 
+void warm_up_engine() {
+  const EngineWatch watch;
+  WtEvents silent({}, watch);
+  WT_CONNECTION* none = nullptr;
+  // This folder can't exist, so opening fails right after the one-time initialization.
+  static_cast<void>(wiredtiger_open("/dev/null/none", &silent, "use_environment=false", &none));
+}
+
 Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::string& folder,
                                                          const std::string& options, StoreLog log,
-                                                         DiskFull disk_full, EngineWatch watch) {
+                                                         DiskFull disk_full, EngineWatch watch,
+                                                         FrozenFiles* frozen) {
   std::unique_ptr<WtConnection> opened(
       new WtConnection(std::move(log), std::move(disk_full), std::move(watch)));
-  const WtFiles::Opening opening(opened->files_);
   const std::string configuration = options + WtFiles::engine_options();
   WT_CONNECTION* connection = nullptr;
-  int code = wiredtiger_open(folder.c_str(), &opened->events_, configuration.c_str(), &connection);
+  int code = 0;
+  run_as_engine([&] {
+    const WtFiles::Opening opening(opened->files_, frozen);
+    opened->events_.become_opener();
+    code = wiredtiger_open(folder.c_str(), &opened->events_, configuration.c_str(), &connection);
+  });
+  opened->events_.become_opener();
   if (code != 0) return tl::unexpected(opened->opening_failed(code, folder));
   opened->connection_ = connection;
   opened->cache_.emplace(connection);

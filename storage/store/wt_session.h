@@ -82,6 +82,7 @@ class WtEvents : public WT_EVENT_HANDLER {
  public:
   WtEvents(StoreLog log, const EngineWatch& watch);
   std::string take_first_error() { return std::move(first_error_); }
+  void become_opener() { opener_.store(std::this_thread::get_id()); }
   void opened() { opener_.store(std::thread::id()); }
   bool opening() const { return opener_.load() != std::thread::id(); }
 
@@ -92,9 +93,12 @@ class WtEvents : public WT_EVENT_HANDLER {
   const StoreLog log_;
   const EngineWatch& watch_;
   // The thread that is opening the connection. Only its errors are kept.
-  std::atomic<std::thread::id> opener_{std::this_thread::get_id()};
+  std::atomic<std::thread::id> opener_;
   std::string first_error_;
 };
+
+// See Store::warm_up.
+void warm_up_engine();
 
 // Closing always takes a last checkpoint; the engine can't close without one. Must outlive its
 // sessions.
@@ -102,8 +106,8 @@ class WtConnection {
  public:
   static Result<std::unique_ptr<WtConnection>> open(const std::string& folder,
                                                     const std::string& options, StoreLog log,
-                                                    DiskFull disk_full = {},
-                                                    EngineWatch watch = {});
+                                                    DiskFull disk_full = {}, EngineWatch watch = {},
+                                                    FrozenFiles* frozen = nullptr);
   ~WtConnection();
   WtConnection(const WtConnection&) = delete;
   WtConnection& operator=(const WtConnection&) = delete;

@@ -10,7 +10,8 @@ from tests.cluster.transfers import begin_transfer, fill
 from tests.cluster.workload import Load
 
 OPTIONS = [*STEADY, "--storage.wal-segment-bytes", "1MiB", "--raft.max-catch-up-bytes", "1"]
-POLITE = dict.fromkeys(["snapshotter", "backup", "scrub", "redo", "write-back", "engine-cache"], 5)
+STORE = ["redo", "write-back", "engine", "engine-cache"]
+POLITE = dict.fromkeys(["snapshotter", "backup", "scrub", *STORE], 5)
 NICE = {**POLITE, "snapshot-out": 10, "snapshot-in": 10}
 NORMAL = os.nice(0)
 PATIENCE_SECONDS = 240  # background threads also yield to all other tests
