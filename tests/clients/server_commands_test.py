@@ -32,6 +32,27 @@ class Node(NodeCase):
         self.refused("must be positive", "WAITAOF", 0, -1, 0)
         self.refused("timeout is negative", "WAITAOF", 0, 0, -1)
 
+    def test_info_counts_the_clients_of_each_kind(self):
+        def wait_for(*counts):
+            names = (b"connected", b"pubsub", b"watching")
+            lines = {b"%s_clients:%d" % each for each in zip(names, counts)}
+            harness.wait_until(lambda: lines <= set(self.call("INFO").split()), f"{counts}")
+
+        listeners = [self.enterContext(self.server.client()) for _ in range(3)]
+        watchers = [self.connect() for _ in range(3)]
+        for listener, watcher in zip(listeners, watchers):
+            listener.call("SUBSCRIBE", "a")
+            listener.call("PSUBSCRIBE", "b*")
+            watcher.call("WATCH", "a", "b")
+        wait_for(7, 3, 3)
+        listeners[0].call("UNSUBSCRIBE", "a")
+        listeners[1].call("RESET")
+        watchers[0].call("UNWATCH")
+        wait_for(7, 2, 2)
+        listeners[2].close()
+        watchers[2].close()
+        wait_for(5, 1, 1)
+
     def test_capabilities_modules_and_memory(self):
         self.assertEqual(self.call("CLIENT", "CAPA", "redirect", "unknown"), "OK")
         self.assertEqual(self.call("MODULE", "LIST"), [])

@@ -173,7 +173,10 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
   node().state.commit_times.note(writes_.age(outcome.batch));
   if (!outcome.slow.empty()) note_slow_writes(context_, writes_, outcome);
   // A change that passed after its reply would end the tracking of a key that was read behind it.
-  if (tracking_.active() && subscribers_.feed().is_behind()) catch_up();
+  if (tracking_.active() && subscribers_.feed().is_behind()) {
+    tracking_.expect_own_changes();
+    subscribers_.read_history(reader_.view());
+  }
   const bool timed_out = outcome.timed_out;
   writes_.complete(std::move(outcome), [this](const WriteTarget& target, const WriteReply& reply) {
     if (target.blocked != 0) return blocked_writes_.tried(target.blocked, reply);
@@ -348,7 +351,8 @@ void ClientLoop::finish_turn() {
   pacing_.finish_turn();
   memory_.check();
   subscribers_.run_held();
-  catch_up();
+  if (subscribers_.feed().is_behind()) tracking_.expect_own_changes();
+  subscribers_.catch_up();
   scheduler_.retry_woken();
   streams_.finish_turn();
   // 3. Send what those have left for others: invalidations, the pops of waiters, messages, and
@@ -374,11 +378,6 @@ void ClientLoop::finish_turn() {
     deadline_timer_.once(
         std::chrono::ceil<std::chrono::milliseconds>(std::max(next - now(), Monotonic(0))));
   }
-}
-
-void ClientLoop::catch_up() {
-  if (subscribers_.feed().is_behind()) tracking_.expect_own_changes();
-  subscribers_.catch_up();
 }
 
 // The program around an embedded node may read without this loop.
@@ -458,14 +457,11 @@ LoopStats ClientLoop::collect_stats() {
   stats.watchers_behind = feed.watchers_behind();
   stats.watch_catch_ups = feed.catch_ups();
   stats.events_queued = queued_events_.load();
-  stats.blocked_clients = scheduler_.blocked();
+  stats.clients = sessions().size();
+  stats.blocked_clients = scheduler_.blocked() + scheduler_.paused();
+  stats.subscribers = subscribers_.count();
+  stats.watching_transactions = processor_->transactions().watching();
   tracking_.count(stats);
-  sessions().for_each([&](const Session& session) {
-    ++stats.clients;
-    stats.blocked_clients += session.requests.awaited() == Awaited::kEndOfPause ? 1 : 0;
-    stats.subscribers += session.subscribed() ? 1 : 0;
-    stats.watching_transactions += session.watched.empty() ? 0 : 1;
-  });
   return stats;
 }
 

@@ -143,7 +143,6 @@ class ClientLoop final : public Stage,
   void on_closed(Session& session);
 
   void finish_turn();
-  void catch_up();
   void report_activity();
   void housekeeping();
   void tick(Session& session);

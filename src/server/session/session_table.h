@@ -38,6 +38,7 @@ class SessionTable {
     return find(reference.slot, reference.session_id);
   }
   Session* find(uint64_t session_id) const;
+  size_t size() const { return by_id_.size(); }
 
   using Visit = std::function<void(Session&)>;
   void for_each(const Visit& visit) const;

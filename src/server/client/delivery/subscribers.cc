@@ -38,6 +38,7 @@ void write_message_head(const Subscription& subscription, std::string_view chann
 
 void Subscribers::subscribe(Subscription& subscription) {
   Session& session = *subscription.session;
+  if (session.subscriptions.bytes == 0) ++sessions_;
   session.subscriptions.bytes += cost_of(subscription.name);
   session.subscriptions.compared_patterns += is_compared(subscription) ? 1 : 0;
   if (session.port->hears_announcements) return announcements_.subscribe(subscription);
@@ -64,6 +65,7 @@ void Subscribers::subscribe(Subscription& subscription) {
 void Subscribers::unsubscribe(Subscription& subscription) {
   Session& session = *subscription.session;
   session.subscriptions.bytes -= cost_of(subscription.name);
+  if (session.subscriptions.bytes == 0) --sessions_;
   session.subscriptions.compared_patterns -= is_compared(subscription) ? 1 : 0;
   if (session.port->hears_announcements) return announcements_.unsubscribe(subscription);
   if (subscription.watch) {
@@ -125,14 +127,16 @@ void Subscribers::live(const replica::LiveEvents& events) {
 void Subscribers::catch_up() {
   if (feed_.lags() || feed_.lacks_states()) {
     storage::View& view = reader_.view();
-    if (feed_.lags()) {
-      feed_.catch_up(view, reader_.reader(), kCatchUpBytes,
-                     present_of(loop_.config(), reader_.now(loop_.now())));
-    }
+    if (feed_.lags()) read_history(view);
     if (feed_.lacks_states()) state_views_.finish_turn(view, reader_.reader());
     if (feed_.lags()) loop_.events.look_again();
   }
   if (!feed_.lacks_states()) state_views_.release();
+}
+
+void Subscribers::read_history(storage::View& view) {
+  feed_.catch_up(view, reader_.reader(), kCatchUpBytes,
+                 present_of(loop_.config(), reader_.now(loop_.now())));
 }
 
 size_t Subscribers::publish(std::string_view channel, std::string_view message, bool shard,

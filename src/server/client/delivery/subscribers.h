@@ -76,6 +76,11 @@ class Subscribers {
   // Reads a slice of the history for those that are behind, and of the keys for watches `@state`.
   // Once at the end of every turn.
   void catch_up();
+  // Only the slice of the history. `view` is that of the loop's reader.
+  void read_history(storage::View& view);
+
+  // The sessions with any subscription.
+  size_t count() const { return sessions_; }
 
  private:
   LoopContext& loop_;
@@ -87,6 +92,7 @@ class Subscribers {
   PubSub announcements_;
   std::deque<std::pair<Delivery, Monotonic>> held_;  // with the turn in which each came
   std::array<bool, 2> needs_changes_{};              // by ChangeReader
+  size_t sessions_ = 0;
   size_t awaited_keys_ = 0;
   bool listens_to_all_ = false;  // to the changes of all keys, not only of watched ones
   bool needs_all_values_ = false;

@@ -56,6 +56,8 @@ class Transactions {
 
   // Call this several times a second.
   void tick() { renewal_.tick(); }
+  // How many sessions watch keys.
+  size_t watching() { return renewal_.watching_sessions().size(); }
 
  private:
   std::string watch_refusal(const Session& session, command::Args keys) const;

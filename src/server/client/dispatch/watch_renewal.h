@@ -20,11 +20,10 @@ class WatchRenewal {
   void add(Session& session);
   // Call this several times a second.
   void tick();
-
- private:
   // Forgets the sessions that watch nothing any more, and returns the others.
   std::vector<Session*> watching_sessions();
 
+ private:
   const SessionTable& sessions_;
   ShortReads& short_reads_;
   std::vector<SessionReference> listed_;

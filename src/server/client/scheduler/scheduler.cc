@@ -56,6 +56,7 @@ void Scheduler::release(uint32_t slot) {
   if (wait.waiter == nullptr) {
     const Awaited awaited = std::exchange(queue.awaited_, Awaited::kNothing);
     if (is_woken_in_groups(awaited)) groups_.erase({awaited, wait.ticket});
+    if (awaited == Awaited::kEndOfPause) --paused_;
     return;
   }
   for (const std::string& key : wait.terms.keys) keys_.remove_reader(key, slot);
@@ -76,6 +77,7 @@ void Scheduler::suspend(Session& session, Awaited awaited, Monotonic deadline) {
   queue.awaited_ = awaited;
   set_timer(session.slot);
   if (is_woken_in_groups(awaited)) groups_.emplace(std::pair(awaited, wait.ticket), session.slot);
+  if (awaited == Awaited::kEndOfPause) ++paused_;
 }
 
 void Scheduler::wake(Session& session, Awaited awaited) {

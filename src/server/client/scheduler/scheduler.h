@@ -129,6 +129,7 @@ class Scheduler {
   }
 
   size_t blocked() const { return blocked_; }
+  size_t paused() const { return paused_; }
 
  private:
   // Tickets number the waits in the order in which they began, which breaks ties.
@@ -169,6 +170,7 @@ class Scheduler {
   std::map<std::pair<Monotonic, uint64_t>, Timer> timers_;   // by time and ticket
   std::map<std::pair<Awaited, uint64_t>, uint32_t> groups_;  // the slots for wake_all()
   size_t blocked_ = 0;
+  size_t paused_ = 0;
   AwaitedKeys keys_;
   PubSub names_;
   std::set<uint32_t> woken_;  // slots for retry_woken()
