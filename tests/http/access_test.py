@@ -74,6 +74,27 @@ class Lapses(unittest.TestCase):
     def test_a_new_password_ends_the_requests_with_the_old_one(self):
         self.check_ends(APP, "app:word", "ACL", "SETUSER", "app", "resetpass", ">other")
 
+    def test_each_read_of_a_connection_is_judged_by_its_own_credentials(self):
+        self.admin.call("MSET", "open", "1", "secret", "2")
+        self.admin.call("ACL", "SETUSER", "app", "resetkeys", "~open*")
+        web = self.web(self.http)
+        for path, headers, status in (
+            ("/kv/open", APP, 200),
+            ("/kv/open.absent", APP, 404),
+            ("/kv/secret", login("app:wrong"), 401),
+            ("/kv/secret", {}, 200),
+            ("/kv/secret", APP, 403),
+            ("/kv/open", APP, 200),
+            ("/kv/open", {"Authorization": "Basic ?"}, 401),
+            ("/kv/open?db=1", {}, 404),
+            ("/kv/open", APP, 200),
+        ):
+            self.assertEqual(web.ask(path, headers=headers).status, status, (path, headers))
+        self.assertEqual(web.ask("/kv/open", "PUT", "3", login("app:wrong")).status, 401)
+        self.assertEqual(web.ask("/kv/open", headers=APP).body, b"1")
+        self.admin.call("ACL", "SETUSER", "app", "resetpass", ">other")
+        self.assertEqual(web.ask("/kv/open", headers=APP).status, 401)
+
     def test_other_changes_end_nothing(self):
         stream = self.stream("/api/events", APP)
         self.admin.call("ACL", "SETUSER", "app", ">second", "-flushall")

@@ -114,6 +114,13 @@ void Client::on_request(net::HttpRequest request) {
   if (route == nullptr) return;
   if (route->access != Access::kLogin) return route->serve(*this, request);
   const std::string authorization(request.header("authorization"));
+  // What follows a wrong password runs as the default user. For a read that does no harm, because
+  // the refusal closes the link first. An open link shows that no stranger takes the place.
+  if (route->relays && !writes_ && link_.is_open() && connection_.take_place()) {
+    log_in(authorization, [] {});
+    if (link_.is_open()) route->serve(*this, request);
+    return;
+  }
   log_in(authorization, [this, route, kept = std::move(request)] {
     if (route->streams) watch_authorization_ = kept.header("authorization");
     if (connection_.take_place()) return route->serve(*this, kept);
@@ -122,7 +129,6 @@ void Client::on_request(net::HttpRequest request) {
 }
 
 // Every request starts afresh, because a proxy may send those of several users on one connection.
-// Nothing is pipelined behind the login: after a wrong password it would run as the default user.
 void Client::log_in(std::string_view authorization, std::function<void()> then) {
   Command hello{"HELLO", "3", "SETNAME", "http"};
   if (!authorization.empty()) {
@@ -162,7 +168,7 @@ void Client::reply(int status, const char* type, net::ReplyBody& body) {
 }
 
 void Client::refuse(int status, std::string_view message) {
-  link_.close();
+  if (status != 404 || link_.awaits_reply()) link_.close();
   cancel_timeout();
   // An EventSource gives up after any status but 200. It reconnects after a stream has ended.
   if (accepts_events_ && status >= 500) {

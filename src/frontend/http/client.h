@@ -36,7 +36,7 @@ class Client final : public net::HttpHandler,
   // If the budget has refused the body, the client is told that instead.
   void reply(int status, const char* type, net::ReplyBody& body);
   void reply(int status, const char* type, std::string_view text);
-  // Replies {"error": message}, or ends the stream if one has begun. Closes the link.
+  // Replies {"error": message}, or ends the stream if one has begun. No callback follows.
   void refuse(int status, std::string_view message);
   // The same for an error reply of the node. `status` applies unless its kind implies one.
   void pass_error(const client::Error& error, int status = 400);

@@ -59,7 +59,7 @@ constexpr Route kRoutes[] = {
     {"/api/services", "GET, HEAD", Access::kLogin, serve_services},
     {"/api/instances", "GET, HEAD", Access::kLogin, serve_instances},
     {"/kv", "GET, HEAD, DELETE", Access::kLogin, serve_key_list},
-    {"/kv/*", "GET, HEAD, PUT, DELETE", Access::kLogin, serve_key},
+    {"/kv/*", "GET, HEAD, PUT, DELETE", Access::kLogin, serve_key, false, true},
     {"/watch", "GET", Access::kLogin, serve_selected_watch, true},
     {"/watch/*", "GET", Access::kLogin, serve_watch, true},
     {"/sd/prometheus", "GET, HEAD", Access::kLogin, serve_prometheus_targets},

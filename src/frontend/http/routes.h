@@ -23,6 +23,7 @@ struct Route {
   // The request is only valid during the call. The reply may follow later.
   void (*serve)(Client& client, const net::HttpRequest& request);
   bool streams = false;  // it can answer with server-sent events
+  bool relays = false;   // it tells nothing but the node's replies, and its GET changes nothing
 };
 
 // Null if there is none.
