@@ -59,6 +59,26 @@ class Entries(OneNode):
         self.assertTrue(self.put(f"a?cas={second['ModifyIndex']}", b"three"))
         self.assertEqual(self.redis.call("GET", "consul/kv/a"), b"three")
 
+    def test_a_plain_put_does_the_same_as_a_transaction(self):
+        operation = {"KV": {"Verb": "set", "Key": "a", "Value": "eA=="}}
+        for before in (
+            ("SET", "consul/kv/a", "x"),
+            ("SET", "consul/kv/a", "x", "EX", 1000),
+            ("SET", "consul/kv/a", "other"),
+            ("HSET", "consul/kv/a", "value", "x", "flags", 7),
+            ("HSET", "consul/kv/a", "value", "y", "session", "holder"),
+        ):
+            outcomes = []
+            for write in (lambda: self.put("a"), lambda: self.txn(operation)):
+                self.redis.call("FLUSHALL")
+                self.redis.call(*before)
+                old = entry(self.agent, "a")
+                write()
+                new = entry(self.agent, "a")
+                kept = [old[index] == new.pop(index) for index in ("CreateIndex", "ModifyIndex")]
+                outcomes.append((new, kept, self.redis.call("TTL", "consul/kv/a")))
+            self.assertEqual(*outcomes, before)
+
     def test_other_types_are_hidden_and_not_overwritten(self):
         self.redis.call("RPUSH", "consul/kv/list", "x")
         self.assertEqual(self.get("?keys").json, [])

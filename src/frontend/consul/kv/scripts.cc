@@ -7,6 +7,20 @@ namespace kvorum::consul {
 
 namespace {
 
+// The most frequent write. It takes less time than defining the functions that follow it.
+constexpr std::string_view kPlainPutLua = R"lua(
+do
+  local key, value = ARGV[1] .. 'kv/' .. ARGV[3], ARGV[4]
+  if redis.acl_check_cmd('SET', key, '') and redis.acl_check_cmd('FETCH', key) then
+    local old = redis.call('FETCH', key)[2][1]
+    if not old or old[2] == 'string' then
+      if not old or old[4] >= 0 or old[5] ~= value then redis.call('SET', key, value) end
+      return {{}}
+    end
+  end
+end
+)lua";
+
 // An error does not roll a script back. So each script first plans its writes, and then makes them.
 constexpr std::string_view kPlanningLua = R"lua(
 local prefix = ARGV[1]
@@ -355,8 +369,8 @@ carry_out()
 )lua";
 
 template <const std::string_view&... kPieces>
-const client::Script& planning_script() {
-  static const std::string source = (std::string(kPlanningLua) += ... += kPieces);
+const client::Script& script_of() {
+  static const std::string source = (std::string() += ... += kPieces);
   static const client::Script script(source);
   return script;
 }
@@ -364,15 +378,19 @@ const client::Script& planning_script() {
 }  // namespace
 
 const client::Script& kv_transaction_script() {
-  return planning_script<kPlannedEntriesLua, kVerbsLua, kTransactionLua>();
+  return script_of<kPlanningLua, kPlannedEntriesLua, kVerbsLua, kTransactionLua>();
+}
+
+const client::Script& plain_put_script() {
+  return script_of<kPlainPutLua, kPlanningLua, kPlannedEntriesLua, kVerbsLua, kTransactionLua>();
 }
 
 const client::Script& create_session_script() {
-  return planning_script<kCreateSessionLua>();
+  return script_of<kPlanningLua, kCreateSessionLua>();
 }
 
 const client::Script& end_session_script() {
-  return planning_script<kEndSessionLua>();
+  return script_of<kPlanningLua, kEndSessionLua>();
 }
 
 }  // namespace kvorum::consul

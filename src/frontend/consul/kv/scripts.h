@@ -16,6 +16,8 @@ namespace kvorum::consul {
 // reply     = [[{[position of the operation, message, 1 if only its condition has failed]}],
 //              the results in the format of FETCHALL WITHCREATED]
 const client::Script& kv_transaction_script();
+// The same for a single `set` without flags. The reply may lack the results.
+const client::Script& plain_put_script();
 // arguments = prefix id record lease_ms
 const client::Script& create_session_script();
 // arguments = prefix id ("always" | "if-lapsed"). A session has lapsed if it lacks its record or
