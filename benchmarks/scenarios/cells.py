@@ -92,7 +92,7 @@ class Subject:
                     for fill in self.data.fills:
                         self.generator.fill(port, fill, self.data.size)
                     self.check_sizes(0)
-                    self.system.settle()
+                    self.system.finish_deferred_work()
             except (Failed, OSError, harness.ReplyError) as error:
                 self.fill_error = f"while filling: {error}"
             self.counter = 0

@@ -140,6 +140,14 @@ class System:
         pattern = rb"aof_rewrite_(in_progress|scheduled):1"
         return bool(self.program and re.search(pattern, self.call("INFO", "persistence")))
 
+    def finish_deferred_work(self) -> None:
+        """A peer begins its rewrite at once, but kvorum its checkpoint only after a rest."""
+        if not self.program:
+            for server in self.servers:
+                with harness.Client(server.port, timeout=SETTLE_SECONDS_MAX) as client:
+                    client.call("SAVE")
+        self.settle()
+
     def settle(self) -> float:
         """Waits until its background work is done, and returns the seconds that this took."""
         began = time.monotonic()
