@@ -81,6 +81,8 @@ class Lapses(unittest.TestCase):
         for path, headers, status in (
             ("/kv/open", APP, 200),
             ("/kv/open.absent", APP, 404),
+            ("/kv/open?unknown=1", login("app:wrong"), 401),
+            ("/kv/open", APP, 200),
             ("/kv/secret", login("app:wrong"), 401),
             ("/kv/secret", {}, 200),
             ("/kv/secret", APP, 403),

@@ -1,5 +1,7 @@
 #include "frontend/http/client.h"
 
+#include <openssl/crypto.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -54,6 +56,7 @@ void Client::note_collected(size_t bytes) {
 }
 
 void Client::connect_link(net::Fd socket) {
+  accepted_authorization_.reset();
   backend_.accept(std::move(socket), connection_.endpoints());
 }
 
@@ -114,18 +117,26 @@ void Client::on_request(net::HttpRequest request) {
   if (route == nullptr) return;
   if (route->access != Access::kLogin) return route->serve(*this, request);
   const std::string authorization(request.header("authorization"));
-  // What follows a wrong password runs as the default user. For a read that does no harm, because
-  // the refusal closes the link first. An open link shows that no stranger takes the place.
-  if (route->relays && !writes_ && link_.is_open() && connection_.take_place()) {
+  // What follows a refused login runs as the default user. For a read that does no harm, because
+  // the refusal closes the link first.
+  if (route->relays && !writes_ && was_accepted(authorization) && connection_.take_place()) {
     log_in(authorization, [] {});
     if (link_.is_open()) route->serve(*this, request);
     return;
   }
   log_in(authorization, [this, route, kept = std::move(request)] {
+    accepted_authorization_ = kept.header("authorization");
     if (route->streams) watch_authorization_ = kept.header("authorization");
     if (connection_.take_place()) return route->serve(*this, kept);
     refuse(503, "TRYAGAIN all of http.max_connections are busy; try again, or raise it");
   });
+}
+
+// A refusal closes the link.
+bool Client::was_accepted(std::string_view authorization) const {
+  const std::optional<std::string>& known = accepted_authorization_;
+  return link_.is_open() && known && known->size() == authorization.size() &&
+         CRYPTO_memcmp(known->data(), authorization.data(), known->size()) == 0;
 }
 
 // Every request starts afresh, because a proxy may send those of several users on one connection.

@@ -63,6 +63,7 @@ class Client final : public net::HttpHandler,
   void on_link_read() override { connection_.count_memory(); }
   // Refuses the request and returns null if no route may serve it.
   const Route* choose_route(const net::HttpRequest& request);
+  bool was_accepted(std::string_view authorization) const;
   void log_in(std::string_view authorization, std::function<void()> then);
   void cancel_timeout();
   void add_common_headers(const char* type);
@@ -73,7 +74,8 @@ class Client final : public net::HttpHandler,
   client::LocalLink link_;
   net::Timer timer_;
   std::function<void()> on_timeout_;
-  std::optional<std::string> watch_authorization_;  // of the current request, if that is a watch
+  std::optional<std::string> watch_authorization_;     // of the current request, if that is a watch
+  std::optional<std::string> accepted_authorization_;  // of an earlier request on this link
   size_t collected_bytes_ = 0;
   bool accepts_events_ = false;
   bool challenges_ = true;
