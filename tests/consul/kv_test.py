@@ -260,6 +260,13 @@ class Sessions(OneNode):
 
 
 class Permissions(OneNode):
+    def test_a_plain_put_needs_the_rules_of_any_other(self):
+        commands = {"+set", "+fetch", "+fetchall"}
+        for missing in commands:
+            token = self.user("~consul/kv/*", "+eval", "+evalsha", *(commands - {missing}))
+            self.assertEqual(self.agent.put("/v1/kv/a", b"x", token=token).status, 403, missing)
+        self.assertTrue(self.put("a", token=self.user("~consul/kv/*", "+@scripting", *commands)))
+
     def test_a_reader_sees_only_its_tree(self):
         self.put("app/a"), self.put("other"), new_session(self.agent)
         token = self.user("%R~consul/kv/app/*", "+fetch", "+fetchall")

@@ -11,7 +11,8 @@ namespace {
 constexpr std::string_view kPlainPutLua = R"lua(
 do
   local key, value = ARGV[1] .. 'kv/' .. ARGV[3], ARGV[4]
-  if redis.acl_check_cmd('SET', key, '') and redis.acl_check_cmd('FETCH', key) then
+  local may = redis.acl_check_cmd
+  if may('SET', key, '') and may('FETCH', key) and may('FETCHALL', '*') then
     local old = redis.call('FETCH', key)[2][1]
     if not old or old[2] == 'string' then
       if not old or old[4] >= 0 or old[5] ~= value then redis.call('SET', key, value) end
