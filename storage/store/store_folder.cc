@@ -143,6 +143,8 @@ Result<bool> examine_store_folder(const std::string& folder) {
     if (!is_engine_file(name)) {
       return fail("the folder {} is not a store: it holds {}", folder, name);
     }
+    const std::string path = fs::path(folder) / name;
+    if (name == kTurtle && !Descriptor(path, O_RDONLY).ok()) return could_not("read", path);
     recorded |= (name == kTurtle && metadata_description(folder)) || name == kBackupRecord;
     data |= !name.starts_with("WiredTiger");
   }

@@ -3,6 +3,7 @@
 checked for changes to the files."""
 
 import re
+import subprocess
 import unittest
 
 from tests.clients import harness
@@ -38,6 +39,27 @@ class Check(NodeCase):
         output = self.program(harness.binary(), "check", *arguments, status=status)
         self.assertTrue(self.files() == before, "files were changed")
         return output
+
+    def test_a_shortage_of_its_own_is_no_damage(self):
+        self.crash()
+        statuses = set()
+        for files in range(4, 40, 3):
+            command = ["env", "LSAN_OPTIONS=detect_leaks=0", "prlimit", f"--nofile={files}"]
+            command += [harness.binary(), "check", self.data]
+            ran = subprocess.run(command, capture_output=True, text=True)
+            self.assertNotIn("damaged", (ran.stdout + ran.stderr).lower(), files)
+            statuses.add(ran.returncode)
+        self.assertEqual(statuses, {0, 2})
+
+    def test_metadata_that_a_node_cannot_open_is_not_called_gone(self):
+        self.crash()
+        turtle = self.data / "store/WiredTiger.turtle"
+        turtle.unlink()
+        turtle.symlink_to(turtle.name)  # unlike permissions, this also stops root
+        flags = ("--data-dir", self.data, "--port", harness.free_port())
+        output = self.program(harness.binary(), *flags, status=1)
+        self.assertIn(f"could not read {turtle}", output)
+        self.assertNotIn("damaged", output)
 
     def test_it_refuses_a_running_node_and_prints_a_crashed_one(self):
         for folder in (self.data, self.data / "wal", self.data / "store"):

@@ -1,6 +1,9 @@
 // `kvorum check`: judges a folder with the code that a starting node uses, but changes nothing.
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <optional>
 
@@ -49,6 +52,13 @@ struct Shown {
   uint64_t from = 0;
 };
 
+// Whether an error comes from a limit of this process, and so says nothing about the files.
+bool names_shortage(std::string_view message) {
+  return std::ranges::any_of(std::array{ENOMEM, EAGAIN, EMFILE, ENFILE}, [message](int code) {
+    return message.find(std::strerror(code)) != std::string_view::npos;
+  });
+}
+
 class FolderCheck {
  public:
   explicit FolderCheck(Shown shown) : shown_(shown) {}
@@ -77,11 +87,16 @@ class FolderCheck {
     } else {
       return fail("{} is not a data folder, log, store, snapshot or backup", folder.string());
     }
-    return ok();
+    return damaged_ ? ok() : checked_;
   }
 
  private:
   void report_damage(std::string_view part, std::string_view message) {
+    if (!checked_) return;  // what follows a shortage may come from it too
+    if (names_shortage(message)) {
+      checked_ = fail("the {} could not be checked: {}", part, without_advice(message));
+      return;
+    }
     damaged_ = true;
     fmt::print("{}: DAMAGED: {}\n", part, message);
   }
@@ -182,6 +197,7 @@ class FolderCheck {
 
   const Shown shown_;
   bool damaged_ = false;
+  Status checked_;
 };
 
 }  // namespace
