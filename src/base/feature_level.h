@@ -126,6 +126,8 @@ class FeatureLevel {
   constexpr bool has_etcd() const { return number_ >= 12; }
   // The state has the size of all users, and the names that recent changes concerned.
   constexpr bool has_user_summaries() const { return number_ >= 12; }
+  // XNACK does not build the time index of its group.
+  constexpr bool has_ranks_without_index() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;

@@ -36,6 +36,18 @@ TEST_P(StreamGroups, SummarizeOnlyTheConsumersWithPendingEntriesByName) {
                        {"XPENDING s g", "[3, \"1-0\", \"3-0\", [[\"z\", \"2\"]]]"}});
 }
 
+TEST_P(StreamGroups, KeepTheOrderOfReleasesFromBeforeTheFirstClaim) {
+  run("XREADGROUP GROUP g a STREAMS s >");
+  expect_replies(run, {{"XNACK s g FAIL IDS 1 3-0", "1"}, {"XNACK s g FAIL IDS 2 1-0 2-0", "2"}});
+  expect_replies(run, {{"XACK s g 1-0", "1"}});
+  for (const char* next : {"3-0", "2-0"}) {
+    run("XREADGROUP GROUP g b COUNT 1 CLAIM 1000 STREAMS s >");
+    expect_replies(run, {{fmt::format("XPENDING s g {0} {0} 1", next),
+                          fmt::format("[[\"{}\", \"b\", 0, 2]]", next)}});
+  }
+  expect_replies(run, {{"XREADGROUP GROUP g b CLAIM 1000 STREAMS s >", "(nil array)"}});
+}
+
 TEST_P(StreamGroups, DeliverEachEntryToOneConsumer) {
   expect_replies(run,
                  {{"XREADGROUP GROUP g a COUNT 2 STREAMS s >",

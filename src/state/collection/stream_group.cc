@@ -20,6 +20,7 @@ constexpr char kConsumers = 'n';
 constexpr char kPending = 'p';
 constexpr char kPendingOf = 'q';
 constexpr char kPendingByTime = 't';
+constexpr std::string_view kUnindexed = "u";
 
 NumberBytes group_prefix(uint32_t number) {
   return NumberBytes::u32_be(number);
@@ -100,7 +101,9 @@ void StreamGroup::read_state(std::string_view state) {
   consumers_ = reader.varint();
   consumers_made_ = static_cast<uint32_t>(reader.varint());
   if (!reader.done()) next_rank_ = reader.varint();
-  CHECK(reader.done(), "a group that cannot be read");
+  has_time_index_ = has_ranks() && reader.done();
+  CHECK(reader.ok() && (reader.done() || reader.rest() == kUnindexed),
+        "a group that cannot be read");
 }
 
 void StreamGroup::save() {
@@ -112,7 +115,8 @@ void StreamGroup::save() {
   writer.varint(pending_);
   writer.varint(consumers_);
   writer.varint(consumers_made_);
-  if (has_time_index()) writer.varint(next_rank_);
+  if (has_ranks()) writer.varint(next_rank_);
+  if (has_ranks() && !has_time_index_) writer.raw(kUnindexed);
   body_.put(kGroups, name_, state);
   for (auto& [number, cached] : cache_) {
     if (!std::exchange(cached.changed, false)) continue;
@@ -220,7 +224,7 @@ void StreamGroup::remove_consumer(uint32_t number) {
   const Joined prefix = consumer_row(kPendingOf, number);
   body_.for_each(kGroupRows, prefix, [&](std::string_view key, std::string_view) {
     if (!key.starts_with(prefix)) return false;
-    if (has_time_index()) return erase_pending(stream_id_in(key.substr(prefix.view().size())));
+    if (has_time_index_) return erase_pending(stream_id_in(key.substr(prefix.view().size())));
     const Joined pending_row = row(kPending, key.substr(prefix.view().size()));
     body_.erase(kGroupRows, key);
     body_.erase(kGroupRows, pending_row);
@@ -284,11 +288,11 @@ void StreamGroup::put_pending(StreamId id, const PendingEntry& entry) {
   writer.u32_be(entry.consumer);
   writer.varint(entry.delivered);
   writer.varint(entry.deliveries);
-  if (has_time_index()) {
+  if (has_time_index_) {
     if (old) erase_time_row(id, *old);
     body_.put(kGroupRows, time_row(id, {.delivered = entry.delivered, .rank = next_rank_}), {});
-    writer.varint(next_rank_++);
   }
+  if (has_ranks()) writer.varint(next_rank_++);
   body_.put(kGroupRows, row(kPending, row_of(id)), value);
 }
 
@@ -297,7 +301,7 @@ bool StreamGroup::erase_pending(StreamId id) {
   if (!entry) return false;
   body_.erase(kGroupRows, row(kPending, row_of(id)));
   body_.erase(kGroupRows, pending_row_of(entry->consumer, id));
-  if (has_time_index()) erase_time_row(id, *entry);
+  if (has_time_index_) erase_time_row(id, *entry);
   --edit_consumer(entry->consumer).pending;
   --pending_;
   return true;
@@ -343,8 +347,8 @@ void StreamGroup::erase_time_row(StreamId id, const PendingEntry& entry) {
 }
 
 void StreamGroup::need_time_index() {
-  if (has_time_index()) return;
-  next_rank_ = 1;
+  if (std::exchange(has_time_index_, true)) return;
+  if (!has_ranks()) next_rank_ = 1;
   RowBatch rows(RowBatch::Action::kPut);
   for_each_pending({}, [&](StreamId id, const PendingEntry& entry) {
     rows.add(body_, body_.row_key(kGroupRows, time_row(id, entry)));
@@ -354,7 +358,8 @@ void StreamGroup::need_time_index() {
 }
 
 void StreamGroup::release(StreamId id, uint64_t deliveries) {
-  need_time_index();
+  if (!body_.keys().feature_level().has_ranks_without_index()) need_time_index();
+  if (!has_ranks()) next_rank_ = 1;
   put_pending(id, {.consumer = kNoConsumer, .deliveries = deliveries});
 }
 
@@ -396,7 +401,7 @@ void StreamGroup::claim_idle(Stream& stream, const Idle& idle,
 
 void StreamGroup::for_each_maybe_idle(UnixMillis now, uint64_t idle_ms,
                                       const FunctionRef<bool(StreamId)>& visit) {
-  if (!has_time_index()) {
+  if (!has_time_index_) {
     return for_each_pending({}, [&](StreamId id, const PendingEntry&) { return visit(id); });
   }
   const Joined prefix = row(kPendingByTime);

@@ -42,7 +42,7 @@ std::optional<int64_t> entries_up_to(const Stream::Head& stream, StreamId id);
 
 //   body   = 'g' group -> number:varint last:id read:varint pending:varint
 //                         consumers:varint consumers-made:varint   read: 0 if unknown, else 1 more
-//                         [next-rank:varint]                       if it has a time index
+//                         [next-rank:varint ['u']]                 u: there is no time index yet
 //          | 'r' number:u32be row                                  number: of the group
 //   row    = 'c' name -> consumer:u32be
 //          | 'n' consumer:u32be -> seen:varint active:varint pending:varint name   active 0: never
@@ -50,8 +50,9 @@ std::optional<int64_t> entries_up_to(const Stream::Head& stream, StreamId id);
 //          | 'q' consumer:u32be id -> nothing                      a consumer's pending entries
 //          | 't' delivered:u64be rank:u64be id -> nothing          the time index
 //
-// A group gets its time index when it first releases entries or looks for idle ones, so other
-// groups do not pay for it. The index may lack entries that are no longer in the stream.
+// A group counts ranks once it has released entries, and gets its time index when it first looks
+// for idle ones, so other groups pay for neither. The index may lack entries that are no longer in
+// the stream.
 class StreamGroup {
  public:
   // The stream must exist as long as its group.
@@ -103,7 +104,7 @@ class StreamGroup {
 
   // Makes the entry pending for no consumer, and idle since time 0.
   void release(StreamId id, uint64_t deliveries);
-  uint64_t released() { return has_time_index() ? consumer(kNoConsumer).pending : 0; }
+  uint64_t released() { return has_ranks() ? consumer(kNoConsumer).pending : 0; }
   // For writes: pending entries that are in the stream and have been idle for so long, the longest
   // first. If they are many, only the first ones are held.
   struct Idle {
@@ -137,7 +138,7 @@ class StreamGroup {
   Joined pending_row_of(uint32_t consumer, StreamId id) const;
   Cached& cached(uint32_t number);
   std::string stored_name_of(uint32_t consumer);
-  bool has_time_index() const { return next_rank_ != 0; }
+  bool has_ranks() const { return next_rank_ != 0; }
   void need_time_index();
   Joined time_row(StreamId id, const PendingEntry& entry) const;
   void erase_time_row(StreamId id, const PendingEntry& entry);
@@ -151,6 +152,7 @@ class StreamGroup {
   uint64_t consumers_ = 0;
   uint32_t consumers_made_ = 0;
   uint64_t next_rank_ = 0;
+  bool has_time_index_ = false;  // implies has_ranks()
   std::map<uint32_t, Cached> cache_;
 };
 
