@@ -128,6 +128,8 @@ class FeatureLevel {
   constexpr bool has_user_summaries() const { return number_ >= 12; }
   // XNACK does not build the time index of its group.
   constexpr bool has_ranks_without_index() const { return number_ >= 12; }
+  // FLUSHALL and FLUSHDB leave the keys that the cluster maintains itself.
+  constexpr bool has_own_keys() const { return number_ >= 12; }
 
  private:
   uint32_t number_ = 0;

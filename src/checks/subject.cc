@@ -195,12 +195,12 @@ Monotonic Subject::removal_at(const Name& name, std::string_view id, const Leaf&
   if (!holders_.empty() || leaf.state->was_offered) return kNever;
   if (id != client::kMaintenanceLeaf) return leaf.since + kStateLingers;
   // A machine need not have a key.
-  return name.path.starts_with(client::kNodesFolder) ? kNever : leaf.since + kMaintenanceLingers;
+  return name.path.starts_with(kNodesFolder) ? kNever : leaf.since + kMaintenanceLingers;
 }
 
 Monotonic Subject::deregistration_at(const Name& name, const Leaf& leaf,
                                      Monotonic last_stall) const {
-  if (!leaf.is_critical() || name.path.starts_with(client::kNodesFolder)) return kNever;
+  if (!leaf.is_critical() || name.path.starts_with(kNodesFolder)) return kNever;
   const Monotonic after = leaf.check->deregister_after;
   // A stored or initial state is not enough: this checker must have seen the probe fail.
   const bool is_unproven = leaf.probe() != nullptr && leaf.probe()->failures == 0;

@@ -19,7 +19,7 @@ constexpr size_t kSurveyedAtOnce = 2000;
 
 Subjects::Subjects(client::Registry& registry, const Clock& clock, Probes* probes, Duty duty)
     : registry_(registry), clock_(clock), probes_(probes), duty_(std::move(duty)) {
-  fence_.key = fmt::format("{}{}_checker", registry.layout().prefix, client::kHealthFolder);
+  fence_.key = registry.layout().prefix + std::string(kFencePath);
   if (!is_fenced()) fence_.seen = fence_.wanted = Fence::kUnused;
   registry_.observe(*this);
 }

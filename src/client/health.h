@@ -10,13 +10,11 @@
 #include <string>
 #include <string_view>
 
+#include "base/own_keys.h"
 #include "client/instance_details.h"
 
 namespace kvorum::client {
 
-inline constexpr std::string_view kHealthFolder = "_health/";
-// Its keys describe machines. They are no instances, but their JSON may have checks.
-inline constexpr std::string_view kNodesFolder = "_nodes/";
 // The instance is critical while this exists. The value is the reason.
 inline constexpr std::string_view kMaintenanceLeaf = "_maintenance";
 // value = Unix milliseconds " " output. It stays when the check passes again.

@@ -127,6 +127,14 @@ void Meter::begin_write() {
   event_bytes_ = history_.event_bytes();
 }
 
+void Meter::exempt(FunctionRef<void()> change) {
+  const Counts counts = counts_;
+  const std::optional<uint64_t> room = std::exchange(room_of_write_, std::nullopt);
+  change();
+  counts_ = counts;
+  room_of_write_ = room;
+}
+
 uint64_t Meter::room_left() const {
   const auto added = static_cast<uint64_t>(std::max<int64_t>(counts_.growth, 0));
   return room_of_write_ ? *room_of_write_ - std::min(*room_of_write_, added) : kNoLimit;

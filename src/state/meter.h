@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "state/space_budget.h"
 #include "storage/store/store.h"
 
@@ -63,6 +64,8 @@ class Meter : public storage::Transaction {
   // removal adds a small change for each key, and frees space only at a later compaction.
   enum class Purpose : uint8_t { kUnknown, kAddition, kRemoval };
   void note_purpose(Purpose purpose) { counts_.purpose = purpose; }
+  // For rows that a write removes and puts back unchanged, in bounded number. They do not count.
+  void exempt(FunctionRef<void()> change);
   // False: it does not fit.
   [[nodiscard]] virtual bool end_write(Keyspace& keys);
   // What the current write may still add, at most.

@@ -138,8 +138,7 @@ Expected<void> LiveKeys::read_registry(client::Remote& client) {
     if (is_live || (record != nullptr && record->is_of_agent && !is_bare)) live_.insert(entry.key);
   };
   for (const std::string& registry : registries_) {
-    if (auto read = visit_keys(client, registry, client::kInstanceBytesMax, take); !read)
-      return read;
+    if (auto read = visit_keys(client, registry, client::kNodeBytesMax, take); !read) return read;
   }
   for (const std::string& place : reporting) {
     // The place may be a field of a hash.
@@ -180,7 +179,7 @@ std::optional<size_t> LiveKeys::prefix_bytes_of(std::string_view key) const {
 
 std::optional<LiveKeys::State> LiveKeys::state_of(std::string_view key) const {
   const std::optional<size_t> bytes = prefix_bytes_of(key);
-  if (!bytes || !key.substr(*bytes).starts_with(client::kHealthFolder)) return std::nullopt;
+  if (!bytes || !key.substr(*bytes).starts_with(kHealthFolder)) return std::nullopt;
   const auto path = client::HealthPath::parse(key.substr(*bytes));
   if (key.substr(*bytes) == kCheckerPath) return State{};  // the leader's own key
   if (!path || path->leaf == client::kMaintenanceLeaf) return std::nullopt;
@@ -201,8 +200,7 @@ std::unique_ptr<client::Record> LiveKeys::record_of(const std::string& key,
 
 bool LiveKeys::is_registered(const std::string& key, const KeyElement& element) const {
   const std::optional<size_t> bytes = prefix_bytes_of(key);
-  if (!bytes || std::string_view(key).substr(*bytes).starts_with(client::kHealthFolder))
-    return false;
+  if (!bytes || std::string_view(key).substr(*bytes).starts_with(kHealthFolder)) return false;
   const auto record =
       client::Record::parse(layout_, {key, *bytes, element.value, element.holder, element.field});
   return record != nullptr && (record->is_instance() || record->is_node());

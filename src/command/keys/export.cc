@@ -1,6 +1,10 @@
 #include "command/keys/export.h"
 
+#include <set>
+#include <string>
+
 #include "command/keys/dumped_stream.h"
+#include "command/keys/own_rows.h"
 #include "state/collection/hash.h"
 #include "state/collection/list.h"
 #include "state/collection/sorted_set.h"
@@ -121,11 +125,17 @@ void export_key(Keyspace& keys, std::string_view name, const storage::Record& re
 }
 
 void export_keys(Keyspace& keys, rdb::FileWriter& file) {
+  std::set<std::string, std::less<>> own;
+  for_each_own_key(keys, [&own](std::string_view name, const storage::Record&) {
+    own.emplace(name);
+    return true;
+  });
   for (const uint32_t database : keys.keys().databases().in_use()) {
     if (keys.keys().counts(database).keys == 0) continue;
     file.database(database);
     keys.keys().for_each(database, {}, [&](std::string_view name, const storage::Record& record) {
-      if (!keys.due(record.header)) export_key(keys, name, record, file);
+      const bool is_own = database == 0 && own.contains(name);
+      if (!keys.due(record.header) && !is_own) export_key(keys, name, record, file);
       return file.spill();
     });
   }

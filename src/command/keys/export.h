@@ -10,6 +10,7 @@ namespace kvorum::command {
 // Both end early if the file fails. `record` is as it is stored.
 void export_key(Keyspace& keys, std::string_view name, const storage::Record& record,
                 rdb::FileWriter& file);
+// Without the cluster's own keys.
 void export_keys(Keyspace& keys, rdb::FileWriter& file);
 
 }  // namespace kvorum::command

@@ -1,6 +1,7 @@
 #include <string>
 
 #include "command/families.h"
+#include "command/keys/own_rows.h"
 #include "state/collection/copy.h"
 #include "state/database.h"
 
@@ -194,13 +195,14 @@ bool check_flush(Args args, ReplyWriter& reply) {
 
 void flushall(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_flush(args, reply)) return;
-  keys.clear();
+  flush_except_own_keys(keys, [&keys] { keys.clear(); });
   reply.ok();
 }
 
 void flushdb(Keyspace& keys, Args args, ReplyWriter& reply) {
   if (!check_flush(args, reply)) return;
-  keys.clear(keys.database());
+  const auto flush = [&keys] { keys.clear(keys.database()); };
+  keys.database() == 0 ? flush_except_own_keys(keys, flush) : flush();
   reply.ok();
 }
 

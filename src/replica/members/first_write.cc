@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/own_keys.h"
 #include "command/acl/shared_password.h"
 #include "command/batch.h"
 #include "command/parse.h"
@@ -19,8 +20,6 @@ constexpr std::string_view kMarkBegin = "writes ";
 constexpr std::string_view kMarkNone = "writes none;";
 constexpr std::string_view kMarkAccepted = "writes accepted;";
 constexpr std::string_view kMarkYielded = "writes yielded ";
-// The first argument of the health checker's script (src/checks/README.md).
-constexpr std::string_view kCheckerFence = "_health/_checker";
 // The key that an agent renews, or sets last in its script (src/frontend/consul/agents/claims.h).
 constexpr std::string_view kHeartbeatState = "/serfHealth";
 
@@ -46,7 +45,8 @@ bool is_nodes_own(const command::BatchCommand& logged) {
   if ((!is("eval") && !is("evalsha")) || args.size() < 4) return false;
   const bool ends_with_heartbeat =
       args[args.size() - 4].ends_with(kHeartbeatState) && args[args.size() - 2] == "PX";
-  return ends_with_heartbeat || (args[2] == "0" && args[3].ends_with(kCheckerFence));
+  // The fence is the first argument of the health checker's script.
+  return ends_with_heartbeat || (args[2] == "0" && args[3].ends_with(kFencePath));
 }
 
 }  // namespace

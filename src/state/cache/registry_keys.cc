@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/letter_case.h"
+#include "base/own_keys.h"
 #include "state/collection/elements.h"
 #include "state/database.h"
 #include "state/keyspace.h"
@@ -20,7 +21,7 @@ constexpr std::string_view kAroundAddress = " \t\r\n\"\xef\xbb\xbf";  // with a 
 
 // Those of the catalog, and those of Consul's KV entries and sessions.
 constexpr std::array<std::string_view, 7> kRegistryFolders{
-    "_nodes/", "_health/", "kv/", "session/", "lease/", "held/", "delay/"};
+    kNodesFolder, kHealthFolder, "kv/", "session/", "lease/", "held/", "delay/"};
 constexpr std::array<std::string_view, 4> kHostProperties{"\"host\"", "\"address\"", "\"addr\"",
                                                           "\"ip\""};
 constexpr std::string_view kDnsRecordTypes =
@@ -65,7 +66,7 @@ bool resembles_address(std::string_view text) {
 
 // `text` is in lower case.
 bool resembles_json_with_host(std::string_view text) {
-  if (text.find("\"consul\"") != kNowhere) return true;
+  if (text.find("\"consul\"") != kNowhere) return true;  // such as the cluster's own keys
   return std::ranges::any_of(kHostProperties, [text](std::string_view property) {
     for (size_t at = text.find(property); at != kNowhere; at = text.find(property, at + 1)) {
       std::string_view value = without_leading(text.substr(at + property.size()), " \t\r\n:");
