@@ -128,7 +128,7 @@ struct Config {
     uint32_t rate_limit = 1000;  // 0: none
     std::vector<std::string> trusted_networks;
     std::vector<std::string> secondaries;
-    std::string user = "default";
+    std::string user;  // empty: the node itself
     std::string password;
     std::string tsig_key;
     std::string update_key;
@@ -142,7 +142,7 @@ struct Config {
     uint64_t grace_ms = 10'000;
     std::vector<std::string> check_networks;
     std::string check_ca_file;
-    std::string user = "default";
+    std::string user;  // empty: the node itself
     std::string password;
   } services;
 

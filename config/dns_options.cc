@@ -37,7 +37,7 @@ void add_dns(Rows& rows) {
       "Servers that may transfer zones and are notified of changes, as ip or ip:port. If the list "
       "is empty, zone transfers are refused.");
   add("dns.user", text(FIELD(dns.user)),
-      "User as which the DNS server reads and updates its keys.");
+      "Restricts the DNS server to the permissions of this user. If empty, it needs no user.");
   add("dns.password", secret(FIELD(dns.password)),
       "Password of dns.user. If empty, the default user logs in with server.requirepass.");
   add("dns.tsig_key", secret(FIELD(dns.tsig_key)),

@@ -23,7 +23,8 @@ void add_services(Rows& rows) {
       "PEM file with the certificate authorities that HTTPS checks trust. Empty means the system's "
       "authorities.");
   add("services.user", text(FIELD(services.user)),
-      "Health checks and the Consul port log in as this user to maintain the registry.");
+      "Restricts health checks and the Consul port to the permissions of this user when they "
+      "maintain the registry. If empty, they need no user.");
   add("services.password", secret(FIELD(services.password)),
       "Password of services.user. If empty, the default user logs in with server.requirepass.");
 }

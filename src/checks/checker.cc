@@ -103,7 +103,9 @@ class Checker::Shift final : private client::LiveRegistry::Consumer {
 
   void report(std::string_view action, const client::Error& error) {
     if (error.is_temporary() || error.kind == client::ErrorKind::kNodeFailed) return;
-    warn(fmt::format("services.user cannot {} the registry: {}", action, error.message));
+    const bool is_denied = error.lacks_access() || error.kind == client::ErrorKind::kWrongPassword;
+    warn(fmt::format("{} cannot {} the registry: {}", is_denied ? "services.user" : "this member",
+                     action, error.message));
   }
 
   void warn(std::string_view message) {

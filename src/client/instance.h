@@ -10,12 +10,20 @@
 #include <vector>
 
 #include "base/instance_rule.h"
+#include "base/own_keys.h"
 #include "base/result.h"
 
 namespace kvorum::client {
 
 // Leaves room for the metadata that people keep in JSON.
 inline constexpr size_t kInstanceBytesMax = 16 << 10;
+// A node has all checks of its machine that belong to no service.
+inline constexpr size_t kNodeBytesMax = 64 << 10;
+
+// `path` is a key without the prefix.
+constexpr size_t record_bytes_max(std::string_view path) {
+  return path.starts_with(kNodesFolder) ? kNodeBytesMax : kInstanceBytesMax;
+}
 
 struct Endpoint {
   enum class Kind : uint8_t { kIpv4, kIpv6, kName };

@@ -193,7 +193,7 @@ std::optional<Health> parse_health(std::string_view name) {
 
 InstanceDetails InstanceDetails::of(std::string_view value) {
   InstanceDetails details;
-  if (value.size() > kInstanceBytesMax) return details;
+  if (value.size() > kNodeBytesMax) return details;
   value = without_blanks(without_byte_order_mark(value));
   if (!value.starts_with('{')) return details;
   // Parsing and freeing do not recurse, so no depth can exhaust the stack.

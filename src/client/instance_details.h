@@ -60,7 +60,7 @@ struct Check {
 };
 
 struct InstanceDetails {
-  // A value that is no JSON object, or is longer than kInstanceBytesMax, has the defaults.
+  // A value that is no JSON object, or is longer than kNodeBytesMax, has the defaults.
   static InstanceDetails of(std::string_view value);
 
   std::vector<std::string> tags;

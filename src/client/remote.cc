@@ -79,7 +79,7 @@ std::optional<LoginFailure> Remote::try_login(const Login& login, Deadline deadl
 }
 
 void Remote::disconnect() {
-  if (transport_) skip_node();
+  if (transport_) current_ = (current_ + 1) % nodes_.size();
   transport_.reset();
 }
 

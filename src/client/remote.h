@@ -54,9 +54,12 @@ class Remote {
 
   // The node that is connected, or is tried next.
   const net::Address& node() const { return nodes_[current_]; }
-  size_t node_count() const { return nodes_.size(); }
-  // Only while it is not connected.
-  void skip_node() { current_ = (current_ + 1) % nodes_.size(); }
+  const std::vector<net::Address>& nodes() const { return nodes_; }
+  // Only while it is not connected. The first is tried next.
+  void set_nodes(std::vector<net::Address> nodes) {
+    nodes_ = std::move(nodes);
+    current_ = 0;
+  }
   // Of the connection.
   const Login& login() const { return login_; }
   // Gives the connection away. The next one goes to the same node.

@@ -38,9 +38,8 @@ bool Dialer::drain() {
 }
 
 Result<Dialed> Dialer::connect(const std::string& avoided) {
-  if (remote_.node().text() == avoided) remote_.skip_node();
   std::string failures;
-  for (size_t tried = 0; tried < remote_.node_count(); ++tried) {
+  for (size_t tried = 0; tried < remote_.nodes().size(); ++tried) {
     if (const auto connected = remote_.connect(); !connected) {
       return fail("{}{}", failures, connected.error().message);
     }

@@ -33,8 +33,8 @@ consul::registry::Caller LocalKeys::caller(const consul::Rights& rights) const {
 std::string LocalKeys::path_in_cluster(std::string_view key) const {
   std::string path(key.substr(kPrefix.size()));
   const auto state = client::HealthPath::parse(path);
-  if ((state ? state->subject : path).starts_with(client::kNodesFolder)) return path;
-  const std::string name = node_key().substr(kPrefix.size() + client::kNodesFolder.size());
+  if ((state ? state->subject : path).starts_with(kNodesFolder)) return path;
+  const std::string name = node_key().substr(kPrefix.size() + kNodesFolder.size());
   return path.insert(state ? path.rfind('/') : path.size(), "@" + name);
 }
 

@@ -66,7 +66,7 @@ std::vector<HealthyInstance> HealthyInstances::all_of(const std::string& service
     if (judged && judged->service == service) instances.push_back({key, value, std::move(*judged)});
   };
   for (const std::string& prefix : reader_.model().prefixes()) {
-    keep_strings(fmt::format("{}{}{}/", prefix, client::kHealthFolder, service));
+    keep_strings(fmt::format("{}{}{}/", prefix, kHealthFolder, service));
     const std::string start = prefix + service;
     for (auto row = values_.keys.lower_bound(start); row != values_.keys.end(); ++row) {
       const auto& [key, value] = *row;

@@ -183,7 +183,7 @@ class KeyContext final : public kainjow::mustache::basic_context<std::string> {
     return std::ranges::none_of(registries_, [&](const std::string& registry) {
       if (loop_prefix.size() > registry.size() || !key.starts_with(registry)) return false;
       const std::string_view path = key.substr(registry.size());
-      return path.starts_with(client::kHealthFolder) || path.starts_with(client::kNodesFolder);
+      return path.starts_with(kHealthFolder) || path.starts_with(kNodesFolder);
     });
   }
 

@@ -19,7 +19,7 @@ void LiveRegistry::add(Consumer& consumer) {
 std::vector<Mirror::Source> LiveRegistry::all_sources() const {
   std::vector<Mirror::Source> sources;
   for (const std::string& prefix : registry_.prefixes()) {
-    sources.push_back({prefix, kInstanceBytesMax, sources.empty()});
+    sources.push_back({prefix, kNodeBytesMax, sources.empty()});
   }
   for (const Consumer* each : consumers_) {
     std::ranges::move(each->sources(), std::back_inserter(sources));

@@ -199,7 +199,8 @@ std::string Record::Source::place() const {
 
 std::unique_ptr<Record> Record::parse(const RegistryLayout& layout, const Source& source,
                                       Parsed* parsed) {
-  if (source.value.size() > kInstanceBytesMax) return nullptr;
+  const std::string_view path = source.key.substr(source.prefix_bytes);
+  if (source.value.size() > record_bytes_max(path)) return nullptr;
   auto record = std::make_unique<Record>();
   record->place = source.place();
   record->place.shrink_to_fit();
@@ -207,7 +208,6 @@ std::unique_ptr<Record> Record::parse(const RegistryLayout& layout, const Source
   record->key = std::string_view(record->place).substr(0, source.key.size());
   record->prefix_bytes = static_cast<uint32_t>(source.prefix_bytes);
   record->holder = source.holder;
-  const std::string_view path = source.key.substr(source.prefix_bytes);
   const bool is_among_nodes = path.starts_with(kNodesFolder);
   Endpoint endpoint;
   if (!is_among_nodes && read_instance(layout, source, *record, endpoint)) {

@@ -33,6 +33,8 @@ struct Rights {
   // With SET, and with the other commands of a registry::Plan. The node enforces both by itself.
   std::function<bool(std::string_view key)> may_write = [](std::string_view) { return false; };
   std::function<bool(std::string_view key)> may_plan = [](std::string_view) { return false; };
+  // It may write some keys of the registry or of sessions, so its machine may get a node.
+  bool may_register = false;
 };
 
 struct Member {
@@ -42,6 +44,7 @@ struct Member {
   bool leader = false;
   bool voter = false;
   bool down = false;
+  bool nearby = false;  // at the site of this member
 };
 
 class Backend {
@@ -50,7 +53,7 @@ class Backend {
   enum class Purpose : uint8_t { kReading, kWriting };
 
   virtual ~Backend() = default;
-  // As services.user.
+  // As the node itself, or as services.user.
   virtual client::LocalAccess own_access() = 0;
   // Serves RESP on `socket` as if `client` had connected directly.
   virtual void accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) = 0;

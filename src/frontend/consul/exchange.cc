@@ -161,8 +161,10 @@ bool Exchange::take_place() {
 
 bool Exchange::find_machine() {
   if (route_->machine == MachineUse::kNone) return true;
-  machine_ = context_.machines->find(endpoints(), route_->machine,
-                                     while_open([this](const auto&) { start_over(); }));
+  // The node writes the record of a caller's machine with its own permissions.
+  const MachineUse use = rights().may_register ? route_->machine : MachineUse::kLooks;
+  machine_ =
+      context_.machines->find(endpoints(), use, while_open([this](const auto&) { start_over(); }));
   return machine_.has_value();
 }
 

@@ -38,7 +38,7 @@ class Exchange final : public Replier, public std::enable_shared_from_this<Excha
             const client::Request& arguments, OnReply on_reply);
   // The same treatment for a call on another link.
   client::LoginLink::Done unless_failed(OnReply on_reply);
-  // A LEASE read as services.user. Whatever is answered from it must be checked with rights().
+  // A LEASE read on the own link. Whatever is answered from it must be checked with rights().
   void fetch_as_port(const std::string& key, OnReply on_reply);
   // Serves the request again with fresh copies, as after a conflict with another write.
   void start_over();

@@ -56,7 +56,7 @@ struct Context {
   net::EventLoop& loop;
   Logins& logins;
   Waits& waits;
-  client::LoginLink& own_link;  // as services.user
+  client::LoginLink& own_link;  // as the node itself, or as services.user
   client::Registry& registry;
   // These are set before the loop runs.
   client::Mirror* mirror = nullptr;

@@ -70,9 +70,11 @@ std::vector<client::Mirror::Source> Service::sources() const {
 void Service::cannot_load(const client::Error& why) {
   const Config& config = context_.config;
   context_.backend.end_loading();
-  context_.backend.warn(fmt::format(
-      "the Consul port answers 500 until services.user '{}' can read the keys {}* and {}*: {}",
-      config.services.user, config.services.prefix, config.consul.prefix, why.message));
+  const std::string& user = config.services.user;
+  context_.backend.warn(
+      fmt::format("the Consul port answers 500 until {} can read the keys {}* and {}*: {}",
+                  user.empty() ? "it" : fmt::format("services.user '{}'", user),
+                  config.services.prefix, config.consul.prefix, why.message));
 }
 
 void Service::adopt(net::Socket socket) {

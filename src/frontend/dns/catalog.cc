@@ -181,7 +181,7 @@ std::string Catalog::apply_registry(const Change& change, size_t prefix_bytes) {
 void Catalog::feed(const Change& change) {
   const std::string& key = change.item.first;
   const std::string_view path = settings_.place_of(key)->path;
-  if (!path.starts_with(client::kHealthFolder)) return registry_->apply(change);
+  if (!path.starts_with(kHealthFolder)) return registry_->apply(change);
   if (!parser_.state_of(key)) return;
   Change bare = change;
   bare.value = client::name_of(client::CheckState::of({}, change.value).health);
@@ -310,7 +310,7 @@ std::optional<std::string> Catalog::leave_out_largest() {
       [&](const std::string& key, size_t bytes) { weights[parser_.group_of(key)] += bytes; });
   // Other services depend on the nodes.
   for (const std::string& prefix : settings_.service_prefixes) {
-    weights.erase(parser_.group_of(prefix + std::string(client::kNodesFolder)));
+    weights.erase(parser_.group_of(prefix + std::string(kNodesFolder)));
   }
   const auto largest =
       std::ranges::max_element(weights, {}, [](const auto& row) { return row.second; });
@@ -341,8 +341,7 @@ void Catalog::leave_out_service(const std::string& group, std::string_view path)
     keys.emplace(record->key);
     removed(*record);
   }
-  const std::string folder =
-      std::string(group).insert(group.size() - path.size(), client::kHealthFolder);
+  const std::string folder = std::string(group).insert(group.size() - path.size(), kHealthFolder);
   const auto& states = registry_->states();
   for (auto at = states.lower_bound(folder); at != states.end(); ++at) {
     if (!at->first.starts_with(folder)) break;

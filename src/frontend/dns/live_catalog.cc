@@ -187,7 +187,8 @@ void LiveCatalog::applied(const Change& change) {
   const std::optional<Settings::Place> place = settings_.place_of(change.item.first);
   if (is_leaving_ || !place) return;
   // Where prefixes overlap, the mirror has applied the largest limit.
-  const size_t bytes_max = place->is_service ? client::kInstanceBytesMax : kRecordValueBytesMax;
+  const size_t bytes_max =
+      place->is_service ? client::record_bytes_max(place->path) : kRecordValueBytesMax;
   const bool is_long = change.value.size() > bytes_max;
   // Only a later change can repair a group that was left out.
   const bool is_old = !is_loaded_ && change.revision <= live_->mirror().load_revision();

@@ -123,7 +123,7 @@ ParsedRecords records_of_instance(const Settings& settings, const client::Record
 ParsedRecords parse_instance(const Settings& settings, const client::Change& change,
                              size_t prefix_bytes) {
   const std::string_view path = std::string_view(change.item.first).substr(prefix_bytes);
-  if (path.starts_with(client::kHealthFolder) || path.starts_with(client::kNodesFolder)) return {};
+  if (path.starts_with(kHealthFolder) || path.starts_with(kNodesFolder)) return {};
   const auto source = client::Record::Source::of(change, prefix_bytes);
   const auto record = client::Record::parse(settings.layout, source);
   if (record != nullptr && record->is_instance()) {

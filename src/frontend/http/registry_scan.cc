@@ -28,7 +28,7 @@ RegistryScan::RegistryScan(Client& client, std::optional<std::string> only_servi
   const std::string service = only_service_.value_or("");
   const std::vector<std::string>& prefixes = reader_.model().prefixes();
   for (const std::string& prefix : prefixes) {
-    passes_.push_back({kStates, fmt::format("{}{}{}", prefix, client::kHealthFolder, service)});
+    passes_.push_back({kStates, fmt::format("{}{}{}", prefix, kHealthFolder, service)});
   }
   if (only_service_) passes_.push_back({kStates, reader_.node_states_prefix()});
   passes_.push_back({kNodes, reader_.nodes_prefix()});
@@ -41,7 +41,7 @@ void RegistryScan::read() {
   if (passes_.empty() || has_failed()) return answer();
   const Command request = client::limited(
       client::fetch_all(client::prefix_pattern(passes_.front().start), kScannedKeysPerPage, after_),
-      client::kPageBytesMax, client::kInstanceBytesMax);
+      client::kPageBytesMax, client::kNodeBytesMax);
   call_all(client_, {request}, [scan = shared_from_this()](const Replies& replies) {
     const client::Page page = page_of(replies[0]);
     if (page.entries.empty()) return scan->end_pass();
@@ -68,7 +68,7 @@ void RegistryScan::take(const client::Page& page) {
   after_ = page.entries.back().key;
   if (pass.kind != Pass::Kind::kInstances) return;
   // The states and the nodes lie among the instances, and need not be read twice.
-  for (const std::string_view name : {client::kHealthFolder, client::kNodesFolder}) {
+  for (const std::string_view name : {kHealthFolder, kNodesFolder}) {
     const std::string folder = pass.registry + std::string(name);
     if (after_->starts_with(folder)) after_ = std::max(*after_, folder + '\xff');
   }

@@ -1,5 +1,6 @@
 #include "node/ports/consul_port.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/logger.h"
@@ -22,7 +23,7 @@ namespace {
 
 // As for watches. Records and sessions are strings, so the user must be able to read that type.
 consul::Rights rights_of(const std::shared_ptr<const Account>& account,
-                         const command::CommandTable& table) {
+                         const command::CommandTable& table, const Config& config) {
   if (account == nullptr || !account->user.enabled) return {};
   const command::acl::Patterns& readable = account->readable.as(storage::ValueType::kString).in(0);
   // The account keeps `readable` alive.
@@ -42,7 +43,17 @@ consul::Rights rights_of(const std::shared_ptr<const Account>& account,
   const auto has = [](const command::acl::Patterns& keys, std::string_view key) {
     return keys.all || keys.allow(key, command::acl::kMayWrite);
   };
-  rights.may_write = [has, set = keys_of("set")](std::string_view key) { return has(set, key); };
+  const command::acl::Patterns written = keys_of("set");
+  rights.may_register =
+      written.all || std::ranges::any_of(written.some, [&](const auto& pattern) {
+        const std::string start = literal_prefix(pattern.text).text;
+        const auto overlaps = [&start](const std::string& prefix) {
+          return start.starts_with(prefix) || prefix.starts_with(start);
+        };
+        return (pattern.access & command::acl::kMayWrite) != 0 &&
+               (overlaps(config.services.prefix) || overlaps(config.consul.prefix));
+      });
+  rights.may_write = [has, written](std::string_view key) { return has(written, key); };
   rights.may_plan = [has, del = keys_of("del"), eval = keys_of("eval")](std::string_view key) {
     return has(del, key) && has(eval, key);
   };
@@ -93,18 +104,21 @@ client::LocalAccess ConsulPort::own_access() {
 }
 
 void ConsulPort::accept(net::Fd socket, const net::Endpoints& client, Purpose purpose) {
-  static constexpr PortPolicy kReading{.relays_http = true, .consistency = Consistency::kEventual};
-  static constexpr PortPolicy kWriting{.relays_http = true,
-                                       .consistency = Consistency::kLinearizable};
+  static constexpr PortPolicy kReading{
+      .relays_http = true, .relays_consul = true, .consistency = Consistency::kEventual};
+  static constexpr PortPolicy kWriting{
+      .relays_http = true, .relays_consul = true, .consistency = Consistency::kLinearizable};
+  // Machines must not fail because Redis clients have taken all places.
+  const uint64_t reserve = config_->consul.max_connections / 4;
   admit_relayed(node_, std::move(socket), client,
                 purpose == Purpose::kReading ? kReading : kWriting,
-                node_.settings.snapshot()->server.max_clients);
+                node_.settings.snapshot()->server.max_clients + reserve);
 }
 
 void ConsulPort::find_rights(const std::string& user, std::function<void(consul::Rights)> done) {
   node_.loops.loop(0).post_task([this, user, then = std::move(done)](LoopServices& loop) {
-    service_->post(
-        [then, rights = rights_of(loop.part<Users>().find(user), node_.table)] { then(rights); });
+    service_->post([then, rights = rights_of(loop.part<Users>().find(user), node_.table,
+                                             *config_)] { then(rights); });
   });
 }
 
@@ -123,7 +137,7 @@ std::vector<consul::Member> ConsulPort::members() const {
   if (topology == nullptr) return members;
   for (const Topology::Member& member : topology->members) {
     members.push_back({member.id.value(), member.client, member.id == topology->self,
-                       member.id == topology->leader, member.voter, member.down});
+                       member.id == topology->leader, member.voter, member.down, member.nearby});
   }
   return members;
 }

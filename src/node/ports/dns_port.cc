@@ -45,8 +45,8 @@ std::shared_ptr<const dns::Counters> DnsPort::counters() const {
 }
 
 client::LocalAccess DnsPort::own_access(const std::string& name) {
-  static constexpr PortPolicy kDnsFeed{
-      .of_node = true, .describes_keys = true, .output_limit = OutputBufferLimit{}};
+  static constexpr OwnPort kDnsFeed(
+      {.of_node = true, .describes_keys = true, .output_limit = OutputBufferLimit{}});
   return local_access(node_, kDnsFeed, "dns:0", {name, options_.user, options_.password});
 }
 

@@ -35,10 +35,12 @@ struct PortPolicy {
   // The client is the program that the node is embedded in. It does not count towards
   // server.max_clients, and is closed neither for being idle nor while the node winds down.
   bool in_process = false;
-  // The client is a part of the node, which logs in with the node's own options.
+  // The client is a part of the node. If it logs in, it does so with the node's own options.
   bool of_node = false;
   // The client stands for HTTP requests, each of which brings its credentials.
   bool relays_http = false;
+  // These requests are those of Consul's API.
+  bool relays_consul = false;
   // The client stands for calls of etcd's API, and sends the commands of etcd/commands.h.
   bool relays_etcd = false;
   // The client prepares the node for the others, and is served while they get -LOADING.

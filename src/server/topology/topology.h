@@ -21,6 +21,7 @@ struct Topology {
     uint64_t silent_ms = 0;
     bool voter = false;
     bool distant = false;  // a read replica at another site: clients are not sent there
+    bool nearby = false;   // at the site of this node
     bool down = false;
   };
 

@@ -100,8 +100,8 @@ void TopologyTracker::update(const raft::CoreStatus& status) {
     member.name = member_name(node_.identity.cluster, member.id);
     member.client = *client;
     member.voter = raft::is_voter(status.configuration, member.id);
-    member.distant =
-        configured.replica && configured.site != config_->node.site && member.id != status.id;
+    member.nearby = configured.site == config_->node.site || member.id == status.id;
+    member.distant = configured.replica && !member.nearby;
     set_health(member, status, *before, now->leader);
   }
   if (tell_copies_apart(*now, status.configuration, *config_) &&

@@ -116,8 +116,8 @@ void OwnNode::on_beaten(const client::Expected<bool>& outcome) {
   if (outcome || lasts) is_denied_ = lasts && outcome.error().lacks_access();
   if (lasts) {
     const std::string message =
-        fmt::format("this member cannot register its node as services.user '{}': {}",
-                    context_.config.services.user, outcome.error().message);
+        fmt::format("this member cannot register its node{}: {}",
+                    is_denied_ ? " as services.user" : "", outcome.error().message);
     result = applies() ? tl::unexpected(client::Error{{message}}) : client::Expected<void>();
     if (context_.loop.now() >= silent_until_) {
       silent_until_ = context_.loop.now() + std::chrono::minutes(1);

@@ -1,5 +1,5 @@
-// OwnNode: this member as the agent of its machine. It claims a node as services.user, and renews
-// it. Used by the registry's thread.
+// OwnNode: this member as the agent of its machine. It claims a node, and renews it.
+// Used by the registry's thread.
 #pragma once
 
 #include <functional>

@@ -48,9 +48,9 @@ void Invalidator::send(const std::string& id, Cause cause) {
     const client::Error& error = outcome.error();
     if (error.is_temporary() || !error.is_reply() || context_.loop.now() < silent_until_) return;
     silent_until_ = context_.loop.now() + std::chrono::minutes(1);
-    context_.backend.warn(fmt::format(
-        "an invalid Consul session keeps its locks until services.user '{}' can end it: {}",
-        context_.config.services.user, error.message));
+    context_.backend.warn(
+        fmt::format("an invalid Consul session keeps its locks until {} can end it: {}",
+                    error.lacks_access() ? "services.user" : "this member", error.message));
   };
   ++running_;
   const char* condition = cause == Cause::kLapsed ? "if-lapsed" : "always";

@@ -1,4 +1,4 @@
-// Invalidator: ends invalid sessions as services.user, and retries until that has worked. The
+// Invalidator: ends invalid sessions as the node, and retries until that has worked. The
 // leader acts at once. Other members act a little later, since the leader may lack the port or have
 // died. Used by the port's thread.
 #pragma once

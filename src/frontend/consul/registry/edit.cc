@@ -76,9 +76,10 @@ Status Edit::write_value(const std::string& key, const Draft& draft) {
   for (const auto& [id, check] : draft.checks) json["checks"].push_back(Json(check.stored));
   std::string value = text_of(json);
   if (value == plan_.expected[key]) return ok();
-  if (value.size() > client::kInstanceBytesMax) {
+  const size_t bytes_max = client::record_bytes_max(key.substr(registry_.layout().prefix.size()));
+  if (value.size() > bytes_max) {
     return fail("The registration needs {} bytes, but the limit is {}; shorten its tags or checks",
-                value.size(), client::kInstanceBytesMax);
+                value.size(), bytes_max);
   }
   if (draft.stored.contains("host")) {
     const auto endpoint = client::parse_endpoint(value);

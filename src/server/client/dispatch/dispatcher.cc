@@ -104,6 +104,21 @@ bool needs_intact_store(const CommandSpec& spec, storage::Store& store) {
          spec.role == Role::kTakeover || spec.role == Role::kArchive;
 }
 
+// CLIENT PAUSE must not run out a lease, so it holds neither the ports of etcd and Consul, nor the
+// node's own clients, nor what renews a lock or a registration. Keys are qualified.
+bool keeps_leases(const Session& session, const Call& call, const Config& config) {
+  const PortPolicy& port = *session.port;
+  if (port.relays_etcd || port.relays_consul || port.of_node) return true;
+  if (call.spec->name == "renew") return true;
+  const std::string& prefix = config.services.prefix;
+  const auto is_registration = [&prefix](std::string_view key) {
+    return key.starts_with(prefix) || (key.starts_with('/') && key.substr(1).starts_with(prefix));
+  };
+  const std::vector<std::string_view> keys = command::keys_of(*call.spec, call.args);
+  return !prefix.empty() && !keys.empty() && !runs_script(*call.spec) &&
+         std::ranges::all_of(keys, is_registration);
+}
+
 const CommandSpec* row_for(const PortPolicy& port, const NodeServices& node, command::Args args) {
   if (port.relays_etcd) return node.table.find(args);
   return port.serves_data() ? find_row(node, args) : port.own_commands->find(args);
@@ -257,7 +272,7 @@ std::string Dispatcher::redirect_to_etcd(const Session& session, Call& call) {
 bool Dispatcher::paused(const Session& session, const Call& call) const {
   int64_t until = node_.paused_until_ns.load(std::memory_order_relaxed);
   if (until == 0 || node_.clock.monotonic().count() >= until) return false;
-  if (session.port->relays_etcd) return false;  // its leases would run out
+  if (keeps_leases(session, call, node_.settings.started())) return false;
   if (!node_.pause_writes_only.load(std::memory_order_relaxed)) {
     return !has_flag(*call.spec, command::kFlagAdmin) || is_write(*call.spec);
   }
