@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/parse_number.h"
@@ -17,10 +18,12 @@ namespace kvorum::import {
 namespace {
 
 constexpr std::string_view kVersionedDatabase = "etcd";
+constexpr std::string_view kMapMark = " --map ";
 
 struct ImportOptions {
   cli::ClientOptions target;
   std::string db = "0";
+  std::vector<std::string> map;
   SourceOptions source;
   RedisOptions redis;
   FileOptions file;
@@ -38,7 +41,11 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
                 "redis[s]://[user:password@]host:port, etcd[s]://host:port, or a file: RDB, AOF, "
                 "Consul's export, a zone, an etcd snapshot");
   flags.add("--once", &source.once, "Finish when caught up, instead of at SIGINT or SIGTERM");
-  flags.add("--replace", &options.replace, "Delete the data that the target already has");
+  flags.add("--map", &options.map,
+            "Redis and its files: copy only these databases, and leave the target's others alone. "
+            "0:3 copies database 0 into database 3; may be repeated");
+  flags.add("--replace", &options.replace,
+            "Delete the data that the target already has; with --map, only in those databases");
   flags.add("--merge", &options.file.merge, "File: keep the target's keys that the file lacks");
   flags.add("--origin", &options.file.origin,
             "Zone file: name of the zone, if the file does not state it");
@@ -69,12 +76,29 @@ void add_import_flags(cli::Flags& flags, ImportOptions& options) {
   flags.add("--db", &options.db, "Database number, or etcd for the database of etcd's API");
 }
 
-Status choose_database(ImportOptions& options) {
+Status choose_databases(ImportOptions& options) {
+  if (!options.map.empty()) {
+    if (options.db != "0") return fail("choose either --map or --db");
+    if (options.source.is_url() && !is_redis_url(options.source.location)) {
+      return fail("--map is for Redis and its files; use --db");
+    }
+    return DatabaseMap::parse(options.map).map([&options](const DatabaseMap& map) {
+      options.file.map = map;
+      options.target.db = *map.targets().begin();
+    });
+  }
   if (options.db == kVersionedDatabase) return ok();
   const std::optional<uint64_t> number = parse_number<uint64_t>(options.db);
   if (!number) return fail("--db takes a number, or etcd");
   options.target.db = *number;
   return ok();
+}
+
+// For a source that has databases.
+Status check_no_db_flag(const ImportOptions& options) {
+  if (options.db == kVersionedDatabase) return fail("--db etcd is for etcd; omit --db");
+  if (!options.map.empty() || options.target.db == 0) return ok();
+  return fail("Redis has several databases; use --map 0:{} instead of --db", options.target.db);
 }
 
 // Removes them from the URL, which is printed and stored. A password may contain @, /, ? and #
@@ -132,8 +156,7 @@ Status check_combination(const ImportOptions& options) {
     if (!redis.scan && !redis.source_lost) return ok();
     return fail("--source-detached, --scan, --repair and --source-lost need a Redis URL");
   }
-  if (options.target.db != 0 || options.db == kVersionedDatabase)
-    return fail("all databases of Redis are copied; omit --db");
+  if (Status plain = check_no_db_flag(options); !plain) return plain;
   if (redis.source_lost && redis.source_detached) {
     return fail("choose either --source-lost or --source-detached");
   }
@@ -143,13 +166,54 @@ Status check_combination(const ImportOptions& options) {
   return ok();
 }
 
-// An import from Redis postpones deadlines in all databases, so it cannot be replaced in just one.
-Status check_no_redis_import(Target& target) {
-  const auto source = target.unfinished_source(0);
-  if (!source) return tl::unexpected(source.error());
-  if (!is_redis_url(*source)) return ok();
+// It may flush any database, and postpones deadlines in all, so it cannot be replaced in just one.
+Status check_no_whole_import(Target& target) {
+  const auto other = target.unfinished_in(0);
+  if (!other) return tl::unexpected(other.error());
+  const bool runs_commands =
+      is_redis_url(other->source) || Loader::has_run_commands(other->position);
+  if (!runs_commands || other->source.find(kMapMark) != std::string::npos) return ok();
   return fail("an import of {} is unfinished; finish it, or empty the target with FLUSHALL",
-              *source);
+              other->source);
+}
+
+std::string remedies_for(const ImportOptions& options, const Claim& claim, bool has_databases) {
+  std::string remedies = "Choose another --db, or add --replace to delete its keys";
+  if (has_databases && claim.map.is_whole()) {
+    const std::set<uint64_t>& used = claim.footprint.databases;
+    remedies = fmt::format(
+        "Use --map {}:<empty database> to leave the other databases alone, or add --replace to "
+        "delete all keys and functions",
+        used.empty() ? 0 : *used.begin());
+  } else if (has_databases) {
+    remedies = "Choose another database in --map, or add --replace to delete its keys";
+  }
+  return options.source.is_url() ? remedies : remedies + ", or --merge to add the file to them";
+}
+
+Result<Claim> claim_for(Source& source, const ImportOptions& options) {
+  Claim claim{.source = options.source.location, .map = DatabaseMap::only(options.target.db)};
+  if (options.replace) claim.existing = ExistingData::kDelete;
+  if (options.repair || options.file.merge) claim.existing = ExistingData::kKeep;
+  if (source.has_databases()) {
+    auto footprint = check_no_db_flag(options).and_then([&] { return source.footprint(); });
+    if (!footprint) return tl::unexpected(footprint.error());
+    claim.footprint = std::move(*footprint);
+    claim.map = options.file.map;
+    if (!claim.map.is_whole()) claim.source += std::string(kMapMark) + claim.map.text();
+  }
+  claim.remedies = remedies_for(options, claim, source.has_databases());
+  // With its numbers swapped, a map would empty the wrong database.
+  const std::set<uint64_t>& used = claim.footprint.databases;
+  const auto is_mapped = [&claim](uint64_t db) { return claim.map.target_of(db).has_value(); };
+  if ((options.replace || options.repair) && !used.empty() &&
+      std::ranges::none_of(used, is_mapped)) {
+    return fail(
+        "--map {} would only delete keys, because the source has none in those databases, but in "
+        "database {}; write the source's database first",
+        claim.map.text(), *used.begin());
+  }
+  return claim;
 }
 
 Status run_step(const ImportOptions& options, FunctionRef<Status()> step) {
@@ -191,12 +255,12 @@ Status import_into(Target& target, const ImportOptions& options, Report& report)
   if (!opened) return tl::unexpected(opened.error());
   Source& source = **opened;
   if (options.source.versioned != nullptr) return import_versioned(source, target, options, report);
-  if (!source.fills_all_databases()) {
-    if (Status checked = check_no_redis_import(target); !checked) return checked;
+  Result<Claim> claim = claim_for(source, options);
+  if (!claim) return tl::unexpected(claim.error());
+  if (!claim->map.is_whole()) {
+    if (Status checked = check_no_whole_import(target); !checked) return checked;
   }
-  ExistingData existing = options.replace ? ExistingData::kDelete : ExistingData::kRefuse;
-  if (options.repair || options.file.merge) existing = ExistingData::kKeep;
-  if (Status claimed = target.claim(location, source.fills_all_databases(), existing); !claimed) {
+  if (Status claimed = target.claim(std::move(*claim)); !claimed) {
     if (!Loader::has_only_copied_keys(target.other_position())) return claimed;
     return fail("{}. DEL {} gives it up and keeps the data", claimed.error().message, kStateKey);
   }
@@ -227,7 +291,7 @@ int run_import(const cli::Arguments& arguments) {
   if (options.redis.source_lost) options.source.no_verify = true;
   options.file.spool_dir = options.redis.spool_dir;
   auto client = open_source_credentials(options)
-                    .and_then([&] { return choose_database(options); })
+                    .and_then([&] { return choose_databases(options); })
                     .and_then([&] { return check_combination(options); })
                     .and_then([&] { return options.target.make_client(); });
   if (!client) return flags.refuse(client.error().message);
@@ -237,6 +301,7 @@ int run_import(const cli::Arguments& arguments) {
   if (options.db == kVersionedDatabase) options.source.versioned = &versioned;
   Report report;
   const Status imported = run_step(options, [&] { return import_into(target, options, report); });
+  if (imported) report.print_unmapped();
   cli::report(imported ? "finished: " + report.summary() : imported.error().message);
   return imported && report.clean() ? 0 : 1;
 }

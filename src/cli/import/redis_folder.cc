@@ -40,7 +40,7 @@ Status load_into(Target& target, const std::string& path, const Config::Redis& o
   const auto source = open_as_redis_does(path, options, progress);
   if (!source) return tl::unexpected(source.error());
   Report report;
-  Status status = target.claim(path, true, ExistingData::kDelete);
+  Status status = target.claim({.source = path, .existing = ExistingData::kDelete});
   if (status) status = (*source)->transfer(target, progress, report);
   if (!status) return status;
   if (!report.clean()) {

@@ -27,6 +27,14 @@ void Report::differs(std::string_view name, std::string_view how) {
   cli::report(fmt::format("differs: {}: {}", cli::printable(name), cli::printable(how)));
 }
 
+void Report::print_unmapped() const {
+  for (const auto& [db, count] : unmapped_) {
+    cli::report(
+        fmt::format("left out by --map: {} keys{} of database {}", count.keys,
+                    count.commands > 0 ? fmt::format(" and {} commands", count.commands) : "", db));
+  }
+}
+
 std::string Report::summary() const {
   if (copied_ == 0 && replayed_ > 0) {
     return fmt::format("{} commands sent, {} not copied", replayed_, not_copied_);

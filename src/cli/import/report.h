@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,6 +22,10 @@ class Report {
   // A file is not compared. These count its keys or records, and its commands.
   void add_copied(uint64_t entries) { copied_ += entries; }
   void add_replayed(uint64_t commands) { replayed_ += commands; }
+  // What a map leaves out is only counted.
+  void add_unmapped_keys(uint64_t db, uint64_t keys) { unmapped_[db].keys += keys; }
+  void add_unmapped_command(uint64_t db) { ++unmapped_[db].commands; }
+  void print_unmapped() const;
 
   // The name and the reason; empty if there is none.
   const std::string& first_not_copied() const { return first_not_copied_; }
@@ -29,6 +34,12 @@ class Report {
   std::string summary() const;
 
  private:
+  struct Unmapped {
+    uint64_t keys = 0;
+    uint64_t commands = 0;  // of an append-only file
+  };
+
+  std::map<uint64_t, Unmapped> unmapped_;  // by database
   std::string first_not_copied_;
   std::set<std::string> unused_modules_;
   uint64_t compared_ = 0;

@@ -43,8 +43,10 @@ class Source {
  public:
   virtual ~Source() = default;
 
-  // True if the source fills all databases and the functions, false if only the one given by --db.
-  virtual bool fills_all_databases() const = 0;
+  // True if the source has databases and functions. Otherwise it fills the database given by --db.
+  virtual bool has_databases() const = 0;
+  // Only for a source that has databases.
+  virtual Result<Footprint> footprint() { return Footprint(); }
 
   // False if an interrupted import has to start again with an empty target.
   virtual bool is_resumable(const Target&) const { return true; }

@@ -1,11 +1,9 @@
-//   state = owner "-" sequence "\n" source "\n" position
 #include "cli/import/target.h"
 
 #include <algorithm>
 #include <random>
 #include <utility>
 
-#include "base/parse_number.h"
 #include "cli/subcommands.h"
 #include "command/parse.h"
 #include "resp/request_writer.h"
@@ -17,7 +15,6 @@ namespace {
 constexpr cli::Millis kTargetRetryPause{200};
 // Longer than a node's default request timeout, after which it replies with an error.
 constexpr cli::Millis kTargetReplyTimeout{20000};
-constexpr int kClaimAttemptsMax = 10;
 
 bool ends_import(const resp::Value& reply) {
   if (!reply.is_error()) return false;
@@ -29,17 +26,6 @@ std::string encoded(const Requests& requests) {
   std::string bytes;
   for (const Request& request : requests) resp::append_request(bytes, request);
   return bytes;
-}
-
-Status expect_no_error(const Replies& replies) {
-  const auto error = std::ranges::find_if(replies, &resp::Value::is_error);
-  if (error != replies.end()) return fail("kvorum replied: {}", error->text);
-  return ok();
-}
-
-std::string source_in(const std::string& state) {
-  const size_t start = state.find('\n') + 1;
-  return state.substr(start, state.find('\n', start) - start);
 }
 
 }  // namespace
@@ -57,81 +43,19 @@ Target::Target(client::Remote client, uint64_t db, cli::Millis patience)
   owner_ = fmt::format("{:08x}{:08x}", random(), random());
 }
 
-Status Target::claim(const std::string& source, bool all_databases, ExistingData existing) {
-  source_ = source;
-  all_databases_ = all_databases;
-  // Without permission for CONFIG, the default limit is assumed.
-  const auto limit = read({{"CONFIG", "GET", "proto-max-bulk-len"}});
-  if (!limit) return tl::unexpected(limit.error());
-  if (const Replies& pair = limit->front().elements; pair.size() == 2) {
-    // A node shows a higher value as it was given, but applies only this much.
-    constexpr uint64_t kAppliedBytesMax = 1 << 30;
-    const uint64_t shown = parse_number<uint64_t>(pair[1].text).value_or(request_bytes_max_);
-    request_bytes_max_ = std::min(shown, kAppliedBytesMax);
-  }
-  claim_deferred_ = existing == ExistingData::kDelete;
-  return claim_deferred_ ? ok() : claim_now(existing);
+bool Target::has_state_key(uint64_t db) const {
+  return std::ranges::binary_search(homes_, db);
 }
 
-Status Target::clear_if_replacing() {
-  if (!claim_deferred_) return ok();
-  Status claimed = claim_now(ExistingData::kDelete);
-  claim_deferred_ = !claimed;
-  return claimed;
-}
-
-Result<std::string> Target::unfinished_source(uint64_t db) {
-  const auto found = read({{"SELECT", std::to_string(db)}, {"GET", std::string(kStateKey)}});
-  return found.and_then(expect_no_error).map([&] { return source_in(found->back().text); });
-}
-
-Status Target::claim_now(ExistingData existing) {
-  // The last write of an importer that was killed may still be on its way.
-  for (int attempt = 1;; ++attempt) {
-    overtaken_ = false;
-    Status claimed = try_claim(existing);
-    if (claimed || !overtaken_ || attempt == kClaimAttemptsMax) return claimed;
+Requests Target::in_each_home(const Requests& requests) const {
+  if (homes_.size() == 1) return requests;
+  Requests all;
+  for (const uint64_t db : homes_) {
+    all.push_back({"SELECT", std::to_string(db)});
+    all.insert(all.end(), requests.begin(), requests.end());
   }
-}
-
-Status Target::try_claim(ExistingData existing) {
-  const auto found = read({{"GET", std::string(kStateKey)}});
-  if (Status valid = found.and_then(expect_no_error); !valid) return valid;
-  state_ = found->front().text;
-  if (existing == ExistingData::kDelete) return clear();
-  const std::string rest = state_.substr(state_.find('\n') + 1);
-  if (rest.starts_with(source_ + "\n")) {
-    position_ = rest.substr(source_.size() + 1);
-    cli::report("resuming an unfinished import");
-    return commit_without_errors({}, next_state(position_));
-  }
-  position_.clear();
-  if (!state_.empty()) {
-    other_position_ = rest.substr(rest.find('\n') + 1);
-    return fail(
-        "an import of {} is unfinished; repeat its command, or delete all data with --replace",
-        source_in(state_));
-  }
-  const Result<bool> empty = is_empty();
-  if (!empty) return tl::unexpected(empty.error());
-  if (!*empty && existing == ExistingData::kRefuse) {
-    return fail(
-        "the target is not empty; add --replace to delete its data first, or --merge to add a file "
-        "to them");
-  }
-  return commit_without_errors({}, next_state(position_));
-}
-
-Result<bool> Target::is_empty() {
-  if (all_databases_) {
-    const auto used = used_databases();
-    if (!used) return tl::unexpected(used.error());
-    if (!used->empty()) return false;
-  }
-  const auto replies = read({all_databases_ ? Request{"FUNCTION", "LIST"} : Request{"DBSIZE"}});
-  return replies.and_then(expect_no_error).map([&] {
-    return replies->front().integer == 0 && replies->front().elements.empty();
-  });
+  all.push_back({"SELECT", std::to_string(db_)});
+  return all;
 }
 
 // Selects one database after the other, up to the first that does not exist.
@@ -161,19 +85,18 @@ Status Target::probe_databases() {
 Status Target::check_database(uint64_t db) {
   if (Status probed = probe_databases(); !probed) return probed;
   if (db >= command::kDatabasesMax) {
-    return fail(
-        "the source uses database {}, but kvorum has at most {}; in Redis, move those keys to a "
-        "database below that with SWAPDB or MOVE",
-        db, command::kDatabasesMax);
+    return fail("the source uses database {}, but kvorum has at most {}; choose another with --map",
+                db, command::kDatabasesMax);
   }
+  const std::string_view needs = map().is_whole() ? "the source uses" : "the import needs";
   if (db < permitted_.size()) {
     if (permitted_[db]) return ok();
-    return fail("the source uses database {}; allow the user to select it in kvorum", db);
+    return fail("{} database {}; allow the user to select it in kvorum", needs, db);
   }
   if (absence_ == command::errors::kNoDatabase) {
-    return fail("the source uses database {}; raise server.databases", db);
+    return fail("{} database {}; raise server.databases", needs, db);
   }
-  return fail("the source uses database {}; kvorum replied: {}", db, absence_);
+  return fail("{} database {}; kvorum replied: {}", needs, db, absence_);
 }
 
 Status Target::check_databases(const std::set<uint64_t>& databases) {
@@ -190,7 +113,7 @@ Result<std::set<uint64_t>> Target::used_databases() {
     std::vector<uint64_t> asked;
     Requests requests;
     for (; db < permitted_.size() && requests.size() < kBatchRequestsMax; ++db) {
-      if (!permitted_[db]) continue;
+      if (!permitted_[db] || !map().source_of(db)) continue;
       asked.push_back(db);
       requests.push_back({"SELECT", std::to_string(db)});
       requests.push_back({"DBSIZE"});
@@ -206,8 +129,8 @@ Result<std::set<uint64_t>> Target::used_databases() {
 }
 
 Requests Target::clearing_requests() const {
-  if (all_databases_) return {{"FLUSHALL"}, {"FUNCTION", "FLUSH"}};
-  return {{"FLUSHDB"}};
+  if (map().is_whole()) return {{"FLUSHALL"}, {"FUNCTION", "FLUSH"}};
+  return in_each_home({{"FLUSHDB"}});
 }
 
 Status Target::clear() {
@@ -220,7 +143,7 @@ Status Target::release() {
 }
 
 Target::State Target::next_state(const std::string& position) {
-  return fmt::format("{}-{}\n{}\n{}", owner_, ++sequence_, source_, position);
+  return fmt::format("{}-{}\n{}\n{}", owner_, ++sequence_, claim_.source, position);
 }
 
 Result<std::vector<Refusal>> Target::write(const Requests& requests, const std::string& position) {
@@ -280,33 +203,48 @@ Status Target::commit_without_errors(const Requests& requests, const State& next
 }
 
 // MULTI is confirmed before any write is sent. If it failed, the writes would run unguarded.
-Result<Target::State> Target::begin() {
+Result<Target::States> Target::begin() {
   const std::string key(kStateKey);
-  const auto replies = read({{"WATCH", key}, {"GET", key}, {"MULTI"}});
-  return replies.and_then(expect_no_error).map([&] { return (*replies)[1].text; });
+  Requests requests = in_each_home({{"WATCH", key}, {"GET", key}});
+  requests.push_back({"MULTI"});
+  return read_states(requests);
+}
+
+Result<Target::States> Target::read_states(const Requests& requests) {
+  const auto replies = read(requests);
+  return replies.and_then(expect_no_error).map([&] {
+    States states;
+    for (size_t i = 0; i < requests.size(); ++i) {
+      if (requests[i][0] == "GET") states.push_back((*replies)[i].text);
+    }
+    return states;
+  });
 }
 
 Result<Replies> Target::commit(const Requests& requests, const State& next) {
   // The state key is absent while the requests run, so SWAPDB cannot move it.
-  Requests end{{"SELECT", std::to_string(db_)}};
-  if (!next.empty()) end.push_back({"SET", std::string(kStateKey), next});
+  const Requests start = in_each_home({{"DEL", std::string(kStateKey)}});
+  Requests end;
+  if (!next.empty()) end = in_each_home({{"SET", std::string(kStateKey), next}});
+  end.insert(end.begin(), Request{"SELECT", std::to_string(db_)});
   end.push_back({"EXEC"});
-  std::string transaction = resp::encode_request({"DEL", std::string(kStateKey)});
+  const States next_states(homes_.size(), next);
+  std::string transaction = encoded(start);
   for (const Request& request : requests) resp::append_request(transaction, request);
   transaction += encoded(end);
 
   const cli::Deadline deadline = cli::now() + patience_;
   for (bool sent = false;; sent = true) {
-    const Result<State> found = begin();
+    const Result<States> found = begin();
     if (!found) return tl::unexpected(found.error());
-    if (*found != state_) {
+    if (*found != states_) {
       client_.disconnect();  // discards the transaction
-      overtaken_ = !sent || *found != next;
+      overtaken_ = !sent || *found != next_states;
       if (overtaken_) return fail("another importer has taken over, or {} was changed", kStateKey);
-      state_ = next;
+      states_ = next_states;
       return Replies();
     }
-    auto replies = exchange(transaction, 1 + requests.size() + end.size());
+    auto replies = exchange(transaction, start.size() + requests.size() + end.size());
     if (!replies) {
       const Status paused = pause_after(replies.error(), deadline);
       if (!paused) return tl::unexpected(paused.error());
@@ -317,10 +255,10 @@ Result<Replies> Target::commit(const Requests& requests, const State& next) {
     }
     if (replies->back().is_null()) continue;  // perhaps an earlier attempt has just committed
     if (Replies& results = replies->back().elements; !results.empty()) {
-      results.erase(results.begin());
-      state_ = next;
+      results.erase(results.begin(), results.begin() + std::ssize(start));
+      states_ = next_states;
     }
-    replies->erase(replies->begin());
+    replies->erase(replies->begin(), replies->begin() + std::ssize(start));
     return replies;
   }
 }
@@ -352,7 +290,7 @@ Status Target::scan(uint64_t db, const VisitKeys& visit) {
     cursor = page[0].text;
     std::vector<std::string> keys;
     for (const resp::Value& key : page[1].elements) {
-      if (db != db_ || key.text != kStateKey) keys.push_back(key.text);
+      if (key.text != kStateKey || !has_state_key(db)) keys.push_back(key.text);
     }
     if (keys.empty()) continue;
     if (Status visited = visit(keys); !visited) return visited;

@@ -20,7 +20,7 @@ class LiveSource final : public Source {
         verifies_early_(versioned_ != nullptr && !once_ && !options.no_verify &&
                         !cluster_.has_prefix()) {}
 
-  bool fills_all_databases() const override { return false; }
+  bool has_databases() const override { return false; }
   Status transfer(Target& target, Progress& progress, Report& report) override;
   Status verify(Target& target, Progress& progress, Report& report) override;
   Status finish(Target& target, Progress& progress, Report& report) override;

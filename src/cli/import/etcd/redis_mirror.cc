@@ -74,8 +74,15 @@ Status RedisMirror::compare(View& view, const VisitPage& on_page,
   if (forward) forward = target_.clear_if_replacing();  // an empty view may have no page
   if (!forward) return forward;
   return target_.scan(target_.db(), [&](const std::vector<std::string>& keys) {
+    if (Status known = look_up_own(keys); !known) return known;
     for (const std::string& key : keys) {
-      if (std::binary_search(names.begin(), names.end(), key)) continue;
+      if (std::binary_search(names.begin(), names.end(), key) || is_own(key)) continue;
+      // An agent may have removed it since the scan, together with its record.
+      if (target_.own_keys().may_contain(key)) {
+        const auto exists = target_.read({{"EXISTS", key}});
+        if (!exists) return Status(tl::unexpected(exists.error()));
+        if (exists->front().integer == 0) continue;
+      }
       if (Status status = on_difference(key, nullptr, "it exists only in kvorum"); !status) {
         return status;
       }
@@ -88,6 +95,7 @@ Status RedisMirror::compare_page(Page page, const OnDifference& on_difference) {
   if (Status cleared = target_.clear_if_replacing(); !cleared) return cleared;
   Requests reads;
   for (const KeyValue& pair : page) {
+    target_.own_keys().note(pair.key, pair.value);
     reads.push_back({"GET", std::string(pair.key)});
     reads.push_back({"PTTL", std::string(pair.key)});
   }
@@ -95,11 +103,19 @@ Status RedisMirror::compare_page(Page page, const OnDifference& on_difference) {
   if (!replies) return tl::unexpected(replies.error());
   for (size_t i = 0; i < page.size(); ++i) {
     const std::string_view how = difference(page[i], (*replies)[2 * i], (*replies)[2 * i + 1]);
-    if (how.empty()) continue;
+    if (how.empty() || is_own(page[i].key)) continue;
     Status status = on_difference(std::string(page[i].key), &page[i], how);
     if (!status) return status;
   }
   return ok();
+}
+
+Status RedisMirror::look_up_own(const std::vector<std::string>& keys) {
+  return target_.db() == 0 ? target_.own_keys().look_up(keys, 0, target_.reader()) : ok();
+}
+
+bool RedisMirror::is_own(std::string_view key) const {
+  return target_.db() == 0 && target_.own_keys().contains(key);
 }
 
 Status RedisMirror::expire(View& view, const KeysByLease& keys) {
@@ -128,6 +144,7 @@ Status RedisMirror::add(const KeyValue& change) {
 
 void RedisMirror::queue(Request request) {
   if (request[1] == kStateKey) return report_.not_copied(kStateKey, "the name is reserved");
+  if (target_.db() == 0 && !target_.own_keys().spare(request)) return;
   for (const std::string& argument : request) batch_bytes_ += argument.size();
   batch_.push_back(std::move(request));
 }

@@ -35,6 +35,8 @@ class RedisMirror final : public Mirror {
 
   Status compare(View& view, const VisitPage& on_page, const OnDifference& on_difference);
   Status compare_page(Page page, const OnDifference& on_difference);
+  Status look_up_own(const std::vector<std::string>& keys);
+  bool is_own(std::string_view key) const;
   Status expire(View& view, const KeysByLease& keys);
   // The first argument of the command is a key.
   void queue(Request request);

@@ -25,7 +25,7 @@ class SnapshotSource final : public Source {
   SnapshotSource(std::shared_ptr<void> mapping, Snapshot snapshot, VersionedTarget* versioned)
       : mapping_(std::move(mapping)), snapshot_(std::move(snapshot)), versioned_(versioned) {}
 
-  bool fills_all_databases() const override { return false; }
+  bool has_databases() const override { return false; }
   Status transfer(Target& target, Progress& progress, Report& report) override {
     const auto keys = make_mirror(target, versioned_, progress, report)->copy(snapshot_);
     return keys ? ok() : tl::unexpected(keys.error());

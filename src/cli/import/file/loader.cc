@@ -39,8 +39,8 @@ Loader::Loader(Target& target, Report& report, bool has_commands)
   writer_.make_refusals_final(report);
 }
 
-bool Loader::has_run_commands(const Target& target) {
-  return is_position_in(kFileOfCommands, target.position());
+bool Loader::has_run_commands(const std::string& position) {
+  return is_position_in(kFileOfCommands, position);
 }
 
 bool Loader::has_only_copied_keys(const std::string& position) {
@@ -48,14 +48,21 @@ bool Loader::has_only_copied_keys(const std::string& position) {
 }
 
 Status Loader::begin() {
-  if (has_run_commands(target_)) return fail("the commands of a file must not run twice");
+  if (has_run_commands(target_.position()))
+    return fail("the commands of a file must not run twice");
   writer_.write_behind();
   return target_.clear_if_replacing();
 }
 
+bool Loader::leaves_out(uint64_t db, const std::string& key) {
+  const bool is_own = target_.spares_own_keys_of(db) && target_.own_keys().contains(key);
+  own_ += is_own ? 1 : 0;
+  return is_own;
+}
+
 void Loader::add_string(uint64_t db, std::string key, std::string value) {
-  if (key == kStateKey && db == target_.db())
-    return writer_.refuse(key, "the import uses this name");
+  if (writer_.is_state_key(db, key)) return writer_.refuse(key, "the import uses this name");
+  if (leaves_out(db, key)) return;
   report_.add_copied(1);
   const size_t bytes = key.size() + value.size();
   if (bytes > kSharedStringBytesMax)
@@ -81,7 +88,7 @@ void Loader::end_strings() {
 void Loader::add_item(rdb::FileItem& item, const rdb::FileReader& reader) {
   if (item.kind == rdb::FileItem::Kind::kKey) return add_key(item, reader);
   if (item.kind == rdb::FileItem::Kind::kLibrary) {
-    return writer_.add(0, {"FUNCTION", "LOAD", "REPLACE", item.body});
+    return writer_.add_function({"FUNCTION", "LOAD", "REPLACE", item.body});
   }
   if (item.kind == rdb::FileItem::Kind::kUnusedModule) return report_.unused_module(item.name);
   report_.not_copied("data of the module " + item.name, "kvorum has no modules");
@@ -92,6 +99,8 @@ void Loader::add_key(rdb::FileItem& item, const rdb::FileReader& reader) {
     ++expired_;
     return;
   }
+  if (!target_.map().target_of(item.db)) return report_.add_unmapped_keys(item.db, 1);
+  if (leaves_out(item.db, item.name)) return;
   if (const std::optional<std::string> type = rdb::unsupported_type(item.body)) {
     return writer_.refuse(redis::key_label(item.db, item.name),
                           fmt::format("kvorum lacks its type, {}", *type));
@@ -120,7 +129,9 @@ void Loader::add_key(rdb::FileItem& item, const rdb::FileReader& reader) {
 Status Loader::add_command(Request command) {
   end_strings();
   return redis::apply_command(std::move(command), writer_).map([this](bool changes) {
-    report_.add_replayed(changes ? 1 : 0);
+    const uint64_t db = writer_.position().db;
+    if (!changes) return;
+    target_.map().target_of(db) ? report_.add_replayed(1) : report_.add_unmapped_command(db);
   });
 }
 
@@ -128,6 +139,10 @@ Status Loader::finish(Progress& progress) {
   end_strings();
   Status status = writer_.flush();
   if (status && has_commands_) status = redis::restore_deadlines(target_, writer_, progress);
+  if (status) status = redis::add_libraries(writer_.libraries(), target_, report_);
+  if (own_ > 0) {
+    cli::report(fmt::format("{} keys are left to the agents and members that maintain them", own_));
+  }
   if (expired_ > 0) cli::report(fmt::format("{} keys of the file had expired", expired_));
   if (writer_.has_lost_replies()) {
     cli::report("some replies were lost in a fail-over: if they refused keys, those are not named");

@@ -16,7 +16,7 @@ class Loader {
 
   // After an interruption, the file is copied again. That is refused if commands have run.
   Status begin();
-  static bool has_run_commands(const Target& target);
+  static bool has_run_commands(const std::string& position);
   // Such an import has postponed no deadlines, so it may be left unfinished.
   static bool has_only_copied_keys(const std::string& position);
   redis::Writer& writer() { return writer_; }
@@ -28,6 +28,8 @@ class Loader {
 
  private:
   void add_key(rdb::FileItem& item, const rdb::FileReader& reader);
+  // Counts the key if it is one of the cluster's own.
+  bool leaves_out(uint64_t db, const std::string& key);
   void end_strings();
 
   Target& target_;
@@ -39,6 +41,7 @@ class Loader {
   uint64_t strings_db_ = 0;
   size_t strings_bytes_ = 0;
   uint64_t expired_ = 0;
+  uint64_t own_ = 0;
 };
 
 }  // namespace kvorum::import

@@ -4,8 +4,10 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cctype>
 #include <utility>
 
+#include "base/own_keys.h"
 #include "base/parse_number.h"
 #include "cli/import/etcd/source.h"
 #include "cli/import/file/consul_copy.h"
@@ -13,9 +15,12 @@
 #include "cli/import/file/loader.h"
 #include "cli/import/file/zone_copy.h"
 #include "cli/import/memory.h"
+#include "cli/import/redis/contents.h"
+#include "cli/import/redis/mapped_command.h"
 #include "cli/printing.h"
 #include "cli/subcommands.h"
 #include "rdb/codec.h"
+#include "rdb/types.h"
 
 namespace kvorum::import {
 
@@ -48,22 +53,24 @@ class FileSource final : public Source {
     return status;
   }
 
-  bool fills_all_databases() const override { return files_.format == Format::kRedis; }
+  bool has_databases() const override { return files_.format == Format::kRedis; }
+
+  Result<Footprint> footprint() override {
+    return Footprint{databases_, has_libraries_ || has_commands_, !has_commands_};
+  }
 
   bool is_resumable(const Target& target) const override {
-    return !Loader::has_run_commands(target);
+    return !Loader::has_run_commands(target.position());
   }
 
   Status transfer(Target& target, Progress& progress, Report& report) override {
-    if (fills_all_databases() && target.db() != 0) {
-      return fail("all databases of Redis are copied; omit --db");
-    }
     progress.stop_unfinished();
     Loader loader(target, report, has_commands_);
     ZoneCopy zone(review_, loader, report, options_);
     ConsulCopy consul(loader, report, readers_of(options_));
     const bool is_zone = files_.format == Format::kZone;
-    Status status = target.check_database(last_db_);
+    target.own_keys().add_records(records_);
+    Status status = target.map().is_whole() ? target.check_databases(databases_) : ok();
     if (status && is_zone) status = zone.begin(target);
     if (status && files_.format == Format::kConsul) status = consul.begin(target);
     if (status) status = loader.begin();
@@ -131,29 +138,51 @@ class FileSource final : public Source {
     return count_entry();
   }
 
+  void note_item(const rdb::FileItem& item) {
+    has_libraries_ |= item.kind == rdb::FileItem::Kind::kLibrary;
+    if (item.kind != rdb::FileItem::Kind::kKey) return;
+    databases_.insert(item.db);
+    const bool is_string = static_cast<rdb::Type>(item.body.front()) == rdb::Type::kString;
+    if (!is_string || !KnownOwnKeys::may_be_record(item.name)) return;
+    const redis::Contents contents{.value = rdb::decode_body(item.body)};
+    if (is_agents_record(contents.text())) records_.insert(item.name);
+  }
+
+  // `db` is selected before the command, and follows it.
+  Status note_command(Request command, uint64_t& db) {
+    for (char& each : command[0])
+      each = static_cast<char>(std::toupper(static_cast<uint8_t>(each)));
+    if (command[0] == "SELECT" && !parse_number(command.back(), db)) {
+      return fail("is damaged: SELECT has no number");
+    }
+    databases_.insert(db);
+    if (options_.map.is_whole()) return ok();
+    const std::string gap = redis::map_command(options_.map, db, std::move(command)).gap;
+    return gap.empty() ? ok() : fail("cannot be mapped: {}. Import an RDB file instead", gap);
+  }
+
   Status read_redis(Input& input, bool is_last) {
     if (loader_ != nullptr) loader_->writer().position().db = 0;
     const auto item = [&](rdb::FileItem& each, const rdb::FileReader& reader) {
-      last_db_ = std::max(last_db_, each.db);
-      if (loader_ != nullptr) loader_->add_item(each, reader);
+      loader_ != nullptr ? loader_->add_item(each, reader) : note_item(each);
       const bool is_damaged = loader_ == nullptr && decodes_ &&
                               each.kind == rdb::FileItem::Kind::kKey &&
                               !rdb::unsupported_type(each.body) && !rdb::decode_body(each.body);
       if (!is_damaged) return count_entry_in(input);
       return Status(fail("is damaged at the key {}", cli::printable(each.name.substr(0, 200))));
     };
+    uint64_t db = 0;
     const auto command = [&](Request each) -> Status {
       has_commands_ = true;
       for (auto names = options_.renamed.rbegin(); names != options_.renamed.rend(); ++names) {
         const auto& [from, to] = *names;
         if (!to.empty() && strcasecmp(each.front().c_str(), to.c_str()) == 0) each.front() = from;
       }
-      if (strcasecmp(each.front().c_str(), "SELECT") == 0) {
-        const std::optional<uint64_t> db = parse_number<uint64_t>(each.back());
-        if (!db) return fail("is damaged: SELECT has no number");
-        last_db_ = std::max(last_db_, *db);
+      if (loader_ != nullptr) {
+        stopped_ = loader_->add_command(std::move(each));
+      } else if (Status noted = note_command(std::move(each), db); !noted) {
+        return noted;
       }
-      if (loader_ != nullptr) stopped_ = loader_->add_command(std::move(each));
       return count_entry_in(input);
     };
     RedisVisitor visitor{item, command};
@@ -167,6 +196,7 @@ class FileSource final : public Source {
   Status read_consul(Input& input) {
     bool any = false;
     Status status = read_consul_export(input, [&](ConsulKey entry) {
+      if (consul_ == nullptr && is_agents_record(entry.value)) records_.insert(entry.key);
       any |= entry.key.starts_with(prefix_);
       if (consul_ != nullptr && entry.key.starts_with(prefix_)) consul_->add(std::move(entry));
       return count_entry();
@@ -222,7 +252,9 @@ class FileSource final : public Source {
   bool has_checksums_ = true;
   bool decodes_ = false;
   bool has_commands_ = false;
-  uint64_t last_db_ = 0;
+  bool has_libraries_ = false;
+  std::set<uint64_t> databases_;
+  std::set<std::string> records_;       // that agents have written
   uint64_t commands_end_ = UINT64_MAX;  // in the last part
   dns::ZoneReview review_;
 
@@ -253,6 +285,9 @@ Result<std::unique_ptr<Source>> open_file_source(const SourceOptions& options,
   }
   if (!file_options.only_for.empty() && format != Format::kConsul) {
     return fail("--only-for is for an export of Consul, and {} is none", path);
+  }
+  if (!file_options.map.is_whole() && format != Format::kRedis) {
+    return fail("--map is for Redis and its files, and {} is none; use --db", path);
   }
   if (!prefix.empty() && format != Format::kEtcd && format != Format::kConsul) {
     return fail("?prefix= is only for etcd and Consul");

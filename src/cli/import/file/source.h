@@ -24,6 +24,7 @@ struct FileOptions {
   bool lenient = false;      // for a zone file
   std::string only_for;      // of Consul's export: "consul", "redis" or empty
   std::string spool_dir;
+  DatabaseMap map;  // for Redis' files
   // If set, the last part of an append-only file may be truncated. It is copied up to the offset.
   std::function<void(uint64_t offset)> cut_off;
   // Old and new names of Redis' `rename-command`. An append-only file has the new ones.

@@ -6,6 +6,7 @@
 
 #include "base/parse_number.h"
 #include "cli/import/redis/deadlines.h"
+#include "cli/import/redis/mapped_command.h"
 
 namespace kvorum::import::redis {
 
@@ -34,11 +35,21 @@ bool drop_idempotence(Request& xadd) {
   return *at != "*";
 }
 
+// A transaction may end between these writes. That is safe, because each one requests a repair.
+void add_mapped(Request command, Writer& writer) {
+  const uint64_t db = writer.position().db;
+  MappedCommand mapped = map_command(writer.map(), db, std::move(command));
+  if (!mapped.gap.empty()) writer.refuse(fmt::format("a command in database {}", db), mapped.gap);
+  for (auto& [in, write] : mapped.writes) writer.add(in, std::move(write));
+}
+
 }  // namespace
 
 Result<bool> apply_command(Request command, Writer& writer) {
   Position& position = writer.position();
-  postpone_deadlines(command, position);
+  // The deadlines of a database that is left out must not cause a repair.
+  Position unused;
+  postpone_deadlines(command, writer.map().target_of(position.db) ? position : unused);
   if (command[0] == "XADD" && command.size() > 2 && !drop_idempotence(command)) return false;
   if (command[0] == "SELECT") {
     if (!parse_number(command.back(), position.db))
@@ -46,7 +57,13 @@ Result<bool> apply_command(Request command, Writer& writer) {
     return false;
   }
   if (std::ranges::count(kIgnoredCommands, command[0]) > 0) return false;
-  writer.add(position.db, std::move(command));
+  if (command[0] == "FUNCTION") {
+    writer.add_function(std::move(command));
+  } else if (writer.map().is_whole()) {
+    writer.add(position.db, std::move(command));
+  } else {
+    add_mapped(std::move(command), writer);
+  }
   return writer.status().map([] { return true; });
 }
 

@@ -5,8 +5,8 @@
 
 namespace kvorum::import::redis {
 
-// Postpones its deadlines, and follows SELECT in the writer's position. Returns whether it changes
-// data.
+// Postpones its deadlines, maps its databases, and follows SELECT in the writer's position. Returns
+// whether it changes data.
 Result<bool> apply_command(Request command, Writer& writer);
 
 }  // namespace kvorum::import::redis

@@ -1,9 +1,8 @@
 #include "cli/import/redis/comparison.h"
 
-#include <map>
-
 #include "base/clock.h"
 #include "cli/import/redis/key_reader.h"
+#include "cli/import/redis/libraries.h"
 #include "cli/import/redis/pieces.h"
 
 namespace kvorum::import::redis {
@@ -12,21 +11,6 @@ namespace {
 
 // How far the clocks of the importer and both sides may be apart.
 constexpr uint64_t kClockToleranceMs = 1000;
-
-using Libraries = std::map<std::string, std::string>;  // code by name
-
-Result<Libraries> libraries_in(const Replies& replies) {
-  const resp::Value& list = replies.front();
-  if (list.is_error() && client::classify(list.text).kind != client::ErrorKind::kUnknownCommand) {
-    return fail("cannot list the functions: {}", list.text);
-  }
-  Libraries libraries;
-  for (const resp::Value& library : list.elements) {
-    const Replies& fields = library.elements;
-    if (fields.size() > 2) libraries[fields[1].text] = fields.back().text;
-  }
-  return libraries;
-}
 
 }  // namespace
 
@@ -41,23 +25,35 @@ Result<uint64_t> Comparison::repair(Writer& writer) {
 }
 
 Status Comparison::compare_all() {
-  const auto used = server_.used_databases();
-  if (!used) return tl::unexpected(used.error());
-  if (Status fits = target_.check_databases(*used); !fits) return fits;
+  const DatabaseMap& map = target_.map();
+  const auto counts = server_.key_counts();
+  if (!counts) return tl::unexpected(counts.error());
   auto databases = target_.used_databases();
   if (!databases) return tl::unexpected(databases.error());
-  databases->insert(used->begin(), used->end());
-  for (const uint64_t db : *databases) {
-    const bool in_source = used->contains(db);
-    Status status = target_.scan(db, [&](const Keys& keys) {
-      return in_source ? compare_if_only_in_target(db, keys) : compare(db, keys, false);
-    });
-    if (status && in_source) {
-      status = server_.scan(db, [&](const Keys& keys) { return compare(db, keys, true); });
-    }
-    if (!status) return status;
+  for (const auto& [db, keys] : *counts) {
+    if (const std::optional<uint64_t> mapped = map.target_of(db)) databases->insert(*mapped);
   }
-  return compare_libraries();
+  if (Status fits = target_.check_databases(*databases); !fits) return fits;
+  for (const uint64_t mapped : *databases) {
+    const uint64_t db = *map.source_of(mapped);
+    if (Status compared = compare_database(db, counts->contains(db)); !compared) return compared;
+  }
+  return map.is_whole() ? compare_libraries() : ok();
+}
+
+Status Comparison::compare_database(uint64_t db, bool in_source) {
+  Status status = target_.scan(*target_.map().target_of(db), [&](const Keys& keys) {
+    return in_source ? compare_if_only_in_target(db, keys) : compare(db, keys, false);
+  });
+  if (!status || !in_source) return status;
+  return server_.scan(db, [&](const Keys& keys) { return compare(db, keys, true); });
+}
+
+Status Comparison::look_up_own(uint64_t db, const Keys& keys, bool source_has_database) {
+  if (!target_.spares_own_keys_of(db)) return ok();
+  KnownOwnKeys& own = target_.own_keys();
+  Status known = own.look_up(keys, *target_.map().target_of(db), target_.reader());
+  return known && source_has_database ? own.look_up(keys, db, server_.reader()) : known;
 }
 
 Status Comparison::compare_if_only_in_target(uint64_t db, const Keys& keys) {
@@ -79,14 +75,24 @@ Status Comparison::compare(uint64_t db, const Keys& keys, bool source_has_databa
   if (!originals) return tl::unexpected(originals.error());
   // A replica that copies its master again first drops all its keys.
   if (Status same = upstream_.check_data(); !same) return same;
-  auto copies = KeyReader(target_, db).read(keys);
+  // An agent may add or remove a record with its states while they are read, so ask on both ends.
+  if (Status known = look_up_own(db, keys, source_has_database); !known) return known;
+  auto copies = KeyReader(target_, *target_.map().target_of(db)).read(keys);
   if (!copies) return tl::unexpected(copies.error());
+  if (Status known = look_up_own(db, keys, false); !known) return known;
   // A repair is stricter than a verification, so that what it accepts is accepted again.
   const uint64_t slack = report_ != nullptr ? kClockToleranceMs : 0;
   const uint64_t tolerance = server_.is_old() ? kClockToleranceMs + slack : 0;
   const uint64_t now = SystemClock().wall_ms() + slack;
-  compared_ += keys.size();
+  KnownOwnKeys& own = target_.own_keys();
   for (size_t i = 0; i < keys.size(); ++i) {
+    if (target_.spares_own_keys_of(db)) {
+      own.note(keys[i], (*copies)[i].text());
+      const bool is_gone = !(*copies)[i].value && !(*originals)[i].value &&
+                           (*copies)[i].problem.empty() && (*originals)[i].problem.empty();
+      if (own.contains(keys[i]) || (is_gone && own.may_contain(keys[i]))) continue;
+    }
+    ++compared_;
     const std::string how = difference((*originals)[i], std::move((*copies)[i]), now, tolerance);
     if (how.empty()) continue;
     ++different_;
@@ -97,15 +103,14 @@ Status Comparison::compare(uint64_t db, const Keys& keys, bool source_has_databa
 }
 
 Status Comparison::compare_libraries() {
-  const Requests list{{"FUNCTION", "LIST", "WITHCODE"}};
-  auto originals = server_.read(list).and_then(libraries_in);
+  auto originals = read_libraries(server_.reader());
   if (!originals) return tl::unexpected(originals.error());
   if (Status same = upstream_.check_data(); !same) return same;
-  auto copies = target_.read(list).and_then(libraries_in);
+  auto copies = read_libraries(target_.reader());
   if (!copies) return tl::unexpected(copies.error());
   const auto differs = [&](const std::string& name, std::string_view how, Request remedy) {
     if (report_ != nullptr) report_->differs("library " + name, how);
-    if (writer_ != nullptr) writer_->add(0, std::move(remedy));
+    if (writer_ != nullptr) writer_->add_function(std::move(remedy));
   };
   for (const auto& [name, code] : *copies) {
     if (!originals->contains(name)) differs(name, "only in kvorum", {"FUNCTION", "DELETE", name});

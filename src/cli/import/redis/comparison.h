@@ -1,5 +1,6 @@
 // Comparison: one pass over all keys and libraries of both sides. Main thread only.
-// It either reports the differences, or removes them by copying from the source.
+// It either reports the differences, or removes them by copying from the source. It leaves out own
+// keys, and with a map the libraries. Databases have the numbers of the source.
 #pragma once
 
 #include "cli/import/redis/server.h"
@@ -21,7 +22,9 @@ class Comparison {
   using Keys = std::vector<std::string>;
 
   Status compare_all();
+  Status compare_database(uint64_t db, bool in_source);
   Status compare_libraries();
+  Status look_up_own(uint64_t db, const Keys& keys, bool source_has_database);
   Status compare(uint64_t db, const Keys& keys, bool source_has_database);
   Status compare_if_only_in_target(uint64_t db, const Keys& keys);
 

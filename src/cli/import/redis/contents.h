@@ -11,6 +11,12 @@
 namespace kvorum::import::redis {
 
 struct Contents {
+  // Empty unless the value is a string.
+  std::string_view text() const {
+    const auto* string = value ? std::get_if<rdb::String>(&*value) : nullptr;
+    return string != nullptr ? *string : std::string_view();
+  }
+
   std::optional<rdb::Value> value{};  // nothing if the key is missing or unreadable
   uint64_t deadline = 0;              // in Unix milliseconds; 0: none
   std::string problem{};              // why it is unreadable

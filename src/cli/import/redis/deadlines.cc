@@ -158,12 +158,13 @@ Status restore_deadlines(Target& target, Writer& writer, Progress& progress) {
   uint64_t visited = 0;
   for (const uint64_t db : *databases) {
     KeyReader reader(target, db);
+    const uint64_t source_db = *target.map().source_of(db);
     Status scanned = target.scan(db, [&](const std::vector<std::string>& keys) {
       visited += keys.size();
       progress.show("restoring deadlines", fmt::format("{} keys", visited));
-      Status restored = restore_of_keys(reader, db, keys, writer);
+      Status restored = restore_of_keys(reader, source_db, keys, writer);
       if (!restored || !writer.position().fields_expire) return restored;
-      return restore_of_fields(reader, db, keys, writer);
+      return restore_of_fields(reader, source_db, keys, writer);
     });
     if (!scanned) return scanned;
   }

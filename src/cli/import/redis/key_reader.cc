@@ -47,12 +47,9 @@ std::string start_after(const Replies& page) {
 }  // namespace
 
 KeyReader::KeyReader(Server& server, uint64_t db)
-    : send_(std::bind_front(&Server::read, &server)),
-      db_(db),
-      relative_deadlines_(server.is_old()) {}
+    : send_(server.reader()), db_(db), relative_deadlines_(server.is_old()) {}
 
-KeyReader::KeyReader(Target& target, uint64_t db)
-    : send_(std::bind_front(&Target::read, &target)), db_(db) {}
+KeyReader::KeyReader(Target& target, uint64_t db) : send_(target.reader()), db_(db) {}
 
 Result<Replies> KeyReader::pipeline(Requests requests) {
   requests.insert(requests.begin(), Request{"SELECT", std::to_string(db_)});

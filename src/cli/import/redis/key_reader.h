@@ -32,7 +32,7 @@ class KeyReader {
   rdb::Stream read_stream(const std::string& key);
   rdb::Group read_group(const std::string& key, const resp::Value& info);
 
-  std::function<Result<Replies>(const Requests&)> send_;
+  ReadPipeline send_;
   uint64_t db_;
   bool relative_deadlines_ = false;
   Status status_;        // of the connection

@@ -108,7 +108,7 @@ class Pieces {
 }  // namespace
 
 void write_key(Writer& writer, uint64_t db, const std::string& key, const Contents& contents) {
-  if (db == 0 && key == kStateKey) return writer.refuse(key, "the import uses this name");
+  if (writer.is_state_key(db, key)) return writer.refuse(key, "the import uses this name");
   if (!contents.problem.empty()) return writer.refuse(key_label(db, key), contents.problem);
   if (!contents.value) return writer.add(db, {"DEL", key});
   const rdb::Value& value = *contents.value;

@@ -14,7 +14,6 @@
 #include "cli/printing.h"
 #include "cli/subcommands.h"
 #include "rdb/codec.h"
-#include "rdb/file_reader.h"
 #include "resp/request_writer.h"
 
 namespace kvorum::import::redis {
@@ -169,17 +168,13 @@ Status Replication::copy_keys(uint64_t file_bytes_max) {
       if (!begun) return begun;
     }
     switch (item->kind) {
-      case rdb::FileItem::Kind::kKey: {
-        Contents contents{.value = rdb::decode_body(std::exchange(item->body, {})),
-                          .deadline = item->deadline};
-        if (!contents.value) contents.problem = "a module's type, or an unknown encoding";
-        postpone_deadlines(contents, position_);
-        write_key(writer, item->db, item->name, contents);
+      case rdb::FileItem::Kind::kKey:
+        if (!writer.map().target_of(item->db)) break;
+        if (Status copied = copy_key(*item); !copied) return copied;
         ++keys;
         break;
-      }
       case rdb::FileItem::Kind::kLibrary:
-        writer.add(0, {"FUNCTION", "LOAD", item->body});
+        writer.add_function({"FUNCTION", "LOAD", item->body});
         break;
       case rdb::FileItem::Kind::kModuleData:
         context_.report.not_copied("data of the module " + item->name, "kvorum has no modules");
@@ -193,6 +188,22 @@ Status Replication::copy_keys(uint64_t file_bytes_max) {
     }
   }
   return writer.status();
+}
+
+Status Replication::copy_key(rdb::FileItem& item) {
+  Contents contents{.value = rdb::decode_body(std::exchange(item.body, {})),
+                    .deadline = item.deadline};
+  if (!contents.value) contents.problem = "a module's type, or an unknown encoding";
+  KnownOwnKeys& own = context_.target.own_keys();
+  if (context_.target.spares_own_keys_of(item.db) && own.may_contain(item.name)) {
+    own.note(item.name, contents.text());
+    // The file may have a state before its record.
+    Status known = own.look_up({item.name}, item.db, context_.server.reader());
+    if (!known) return known;
+  }
+  postpone_deadlines(contents, position_);
+  write_key(context_.writer, item.db, item.name, contents);
+  return ok();
 }
 
 Status Replication::follow() {

@@ -8,6 +8,7 @@
 #include "cli/import/redis/spool.h"
 #include "cli/import/redis/upstream.h"
 #include "cli/import/redis/writer.h"
+#include "rdb/file_reader.h"
 
 namespace kvorum::import::redis {
 
@@ -35,6 +36,7 @@ class Replication {
   Result<std::string> read_line();
   Status copy(const std::string& replication_id, uint64_t offset);
   Status copy_keys(uint64_t file_bytes_max);
+  Status copy_key(rdb::FileItem& item);
   Status follow();
   Status measure_lag();
   Status apply_commands(resp::ReplyParser& parser, uint64_t received);

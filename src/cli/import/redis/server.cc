@@ -67,7 +67,7 @@ Result<net::Address> address_in(const std::string& url) {
   }
   if (host.ends_with('/')) host.pop_back();
   if (host.find('/') != std::string::npos) {
-    return fail("all databases are copied; remove the path from {}", url);
+    return fail("remove the path from {}; --map chooses databases", url);
   }
   if (host.ends_with(']') || host.find(':') == std::string::npos) host += ":6379";
   return net::parse_address(host);
@@ -226,19 +226,21 @@ Result<std::string> Server::info(const std::string& section) {
   return reply.text;
 }
 
-Result<std::set<uint64_t>> Server::used_databases() {
-  if (shards_) return shards_->used_databases();
+Result<KeyCounts> Server::key_counts() {
+  if (shards_) return shards_->key_counts();
   const auto text = info("keyspace");
   if (!text) return tl::unexpected(text.error());
-  std::set<uint64_t> databases;
+  KeyCounts counts;
   std::istringstream lines(*text);
   for (std::string line; std::getline(lines, line);) {
     uint64_t db = 0;
     if (line.starts_with("db") && parse_number(line.substr(2, line.find(':') - 2), db)) {
-      databases.insert(db);
+      const size_t start = line.find('=') + 1;  // db0:keys=1,expires=0
+      const std::string keys = line.substr(start, line.find_first_of(",\r") - start);
+      counts[db] = parse_number<uint64_t>(keys).value_or(0);
     }
   }
-  return databases;
+  return counts;
 }
 
 Result<ReplicationState> Server::replication() {

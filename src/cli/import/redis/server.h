@@ -1,9 +1,9 @@
 // Server: the Redis server that is imported, as a normal client sees it. Main thread only.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 
 #include "cli/import/source.h"
 
@@ -33,6 +33,8 @@ struct ReplicationState {
   std::vector<std::string> replicas;  // each begins with "ip=...,port=...,"
 };
 
+using KeyCounts = std::map<uint64_t, uint64_t>;  // of the databases that have keys
+
 class Shards;
 
 class Server {
@@ -50,11 +52,12 @@ class Server {
 
   // Sends a pipeline, and repeats it while the server is unavailable.
   Result<Replies> read(const Requests& requests);
+  ReadPipeline reader() { return std::bind_front(&Server::read, this); }
   // Returns the run id of the server's process. From now on, read() fails if another one answers.
   Result<std::string> pin_process();
   // May visit a key more than once.
   Status scan(uint64_t db, const Target::VisitKeys& visit);
-  Result<std::set<uint64_t>> used_databases();
+  Result<KeyCounts> key_counts();
   // A cluster counts as a master, because only its masters are read.
   Result<ReplicationState> replication();
   // Asks another server, once. The operator has not named it, so it gets the credentials only if

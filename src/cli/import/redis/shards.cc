@@ -120,13 +120,13 @@ Status Shards::scan(uint64_t db, const Target::VisitKeys& visit) {
   return check_settled();
 }
 
-Result<std::set<uint64_t>> Shards::used_databases() {
+Result<KeyCounts> Shards::key_counts() {
   if (Status settled = check_settled(); !settled) return tl::unexpected(settled.error());
-  std::set<uint64_t> all;
+  KeyCounts all;
   for (Server& master : masters_) {
-    auto used = master.used_databases();
-    if (!used) return used;
-    all.merge(*used);
+    auto counts = master.key_counts();
+    if (!counts) return counts;
+    for (const auto& [db, keys] : *counts) all[db] += keys;
   }
   return all;
 }

@@ -18,7 +18,7 @@ class Shards {
   Result<Replies> read(const Requests& requests);
   Result<std::string> pin_process();
   Status scan(uint64_t db, const Target::VisitKeys& visit);
-  Result<std::set<uint64_t>> used_databases();
+  Result<KeyCounts> key_counts();
 
  private:
   Result<std::vector<std::string>> owners_of_slots(Server& member) const;

@@ -21,7 +21,16 @@ class RedisSource final : public Source {
     return server_.open(options_).map([this] { redis_options_.scan |= server_.is_cluster(); });
   }
 
-  bool fills_all_databases() const override { return true; }
+  bool has_databases() const override { return true; }
+
+  Result<Footprint> footprint() override {
+    if (redis_options_.source_lost) return Footprint();
+    return server_.key_counts().map([](const KeyCounts& counts) {
+      Footprint footprint;
+      for (const auto& [db, keys] : counts) footprint.databases.insert(db);
+      return footprint;
+    });
+  }
 
   bool is_resumable(const Target& target) const override {
     return target.position().empty() || !upstream_.was_replaced();
@@ -42,7 +51,10 @@ class RedisSource final : public Source {
     return Comparison(server_, upstream_, target, progress).verify(report);
   }
 
-  Status finish(Target&, Progress&, Report&) override {
+  Status finish(Target& target, Progress&, Report& report) override {
+    if (!target.map().is_whole()) {
+      if (Status finished = finish_mapped(target, report); !finished) return finished;
+    }
     if (redis_options_.source_detached) {
       cli::report("the source was taken as it is; writes that only its master had are missing");
     }
@@ -50,11 +62,37 @@ class RedisSource final : public Source {
   }
 
  private:
+  Status finish_mapped(Target& target, Report& report) {
+    if (redis_options_.source_lost) {
+      cli::report("with --map, functions are copied last, so those of the source are missing");
+      return ok();
+    }
+    const auto counts = server_.key_counts();
+    if (!counts) return tl::unexpected(counts.error());
+    for (const auto& [db, keys] : *counts) {
+      if (!target.map().target_of(db)) report.add_unmapped_keys(db, keys);
+    }
+    return read_libraries(server_.reader()).and_then([&](const Libraries& libraries) {
+      return add_libraries(libraries, target, report);
+    });
+  }
+
+  Status check_databases(Target& target) {
+    const auto counts = server_.key_counts();
+    if (!counts) return tl::unexpected(counts.error());
+    for (const auto& [db, keys] : *counts) {
+      if (const std::optional<uint64_t> mapped = target.map().target_of(db)) {
+        if (Status fits = target.check_database(*mapped); !fits) return fits;
+      } else {
+        cli::report(fmt::format("warning: --map leaves out database {}, with {} keys", db, keys));
+      }
+    }
+    return ok();
+  }
+
   Status transfer_with(Target& target, Writer& writer, Progress& progress, Report& report) {
     if (redis_options_.source_lost) return finish_without_source(target, writer, progress, report);
-    const auto used = server_.used_databases();
-    if (!used) return tl::unexpected(used.error());
-    if (Status fits = target.check_databases(*used); !fits) return fits;
+    if (Status fits = check_databases(target); !fits) return fits;
     Status status = redis_options_.scan ? scan_until_stopped(target, writer, progress)
                                         : replicate(target, writer, progress, report);
     if (!status || !writer.position().needs_repair) return status;

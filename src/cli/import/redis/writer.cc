@@ -31,14 +31,30 @@ std::set<uint64_t> databases_named_by(const Request& request) {
 }  // namespace
 
 void Writer::add(uint64_t db, Request request, size_t extra_bytes) {
-  if (status_) status_ = target_.check_database(db);
-  if (status_) status_ = target_.check_databases(databases_named_by(request));
-  if (!status_) return;
+  const std::set<uint64_t> named = databases_named_by(request);
+  if (status_) status_ = target_.check_database(map().target_of(db).value());
+  if (status_) status_ = target_.check_databases(named);
+  KnownOwnKeys& own = target_.own_keys();
+  if (!status_ || (target_.spares_own_keys_of(db) && !own.spare(request))) return;
+  // It carries the target's own keys into a database where they do not belong.
+  if (request[0] == "SWAPDB" && named.contains(0) && own.target_has_some()) {
+    position_.needs_repair = true;
+  }
   bytes_ += request_bytes(request) + extra_bytes;
   changes_.push_back({db, std::move(request), position_});
   if (bytes_ >= kBatchBytesMax || (!writes_behind_ && changes_.size() >= kBatchRequestsMax)) {
     write_collected();
   }
+}
+
+void Writer::add_function(Request command) {
+  if (map().is_whole()) return add(0, std::move(command));
+  if (change_libraries(command, libraries_)) return;
+  refuse("functions", "with --map, only FUNCTION LOAD, DELETE and FLUSH are replayed");
+}
+
+bool Writer::is_state_key(uint64_t db, std::string_view key) const {
+  return key == kStateKey && target_.has_state_key(map().target_of(db).value());
 }
 
 void Writer::write_collected() {
@@ -80,8 +96,9 @@ Status Writer::write(Target& target, std::span<Change> changes, Outcome& outcome
   std::vector<Change*> origins;
   uint64_t db = target.db();
   for (Change& change : changes) {
-    if (change.db != db) requests.push_back({"SELECT", std::to_string(change.db)});
-    db = change.db;
+    const uint64_t needed = target.map().target_of(change.db).value();
+    if (needed != db) requests.push_back({"SELECT", std::to_string(needed)});
+    db = needed;
     requests.push_back(std::move(change.request));  // lent until the transaction has ended
     origins.resize(requests.size(), &change);
   }

@@ -1,11 +1,13 @@
 // Writer: collects requests into transactions for the target. Main thread only.
 // Each request remembers the position after it, so a transaction can be split anywhere.
+// Databases have the numbers of the source, except in the arguments of a request.
 // The first failure is kept, and everything after it is ignored.
 #pragma once
 
 #include <future>
 #include <span>
 
+#include "cli/import/redis/libraries.h"
 #include "cli/import/redis/position.h"
 #include "cli/import/report.h"
 #include "cli/import/target.h"
@@ -18,8 +20,14 @@ class Writer {
 
   // Advance it before adding the request that leads there.
   Position& position() { return position_; }
-  // Writes when enough has been collected. `extra_bytes` accounts for compressed values.
+  // Writes when enough has been collected. `db` must be mapped. Own keys are left out.
+  // `extra_bytes` accounts for compressed values.
   void add(uint64_t db, Request request, size_t extra_bytes = 0);
+  // For a FUNCTION command. With a map, it changes only libraries(), which the caller may add.
+  void add_function(Request command);
+  const Libraries& libraries() const { return libraries_; }
+  const DatabaseMap& map() const { return target_.map(); }
+  bool is_state_key(uint64_t db, std::string_view key) const;
   // Until flush(), add() does not wait for its transaction, but only for the one before. Meanwhile
   // nobody else may use the target.
   void write_behind() { writes_behind_ = true; }
@@ -52,6 +60,7 @@ class Writer {
   Target& target_;
   Position position_;
   std::vector<Change> changes_;
+  Libraries libraries_;
   size_t bytes_ = 0;
   Status status_;
   bool has_lost_replies_ = false;
