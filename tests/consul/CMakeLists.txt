@@ -19,6 +19,7 @@ kvorum_process_test(consul.port SCRIPT port_test.py SECONDS 12 LABELS consul lon
 kvorum_process_test(consul.sizes SCRIPT sizes_test.py SECONDS 10 LABELS consul long)
 kvorum_process_test(consul.metrics SCRIPT metrics_test.py LABELS consul IN_CI_WITH thread)
 kvorum_process_test(consul.import SCRIPT import_test.py LABELS consul)
+kvorum_process_test(consul.flush SCRIPT flush_test.py SECONDS 8 LABELS consul)
 kvorum_process_test(consul.agent SCRIPT agent_test.py SECONDS 55 LABELS consul long)
 kvorum_process_test(consul.restart SCRIPT restart_test.py SECONDS 12 LABELS consul long)
 kvorum_process_test(consul.rollback SCRIPT rollback_test.py SECONDS 30 LABELS consul long)
