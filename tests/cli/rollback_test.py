@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import socket
+import subprocess
 import threading
 import unittest
 
@@ -89,10 +90,31 @@ class WholeHistory(RollbackCase):
         summary = f"3 keys under c/ to {good[0]}\n"
         self.assertEqual(self.roll_back(good[0], "--dry-run"), f"{commands}would restore {summary}")
         self.assertEqual(self.newest(), bad)
-        self.assertEqual(self.roll_back(good[0]), f"{commands}restored {summary}")
+        self.assertEqual(self.roll_back(good[0], "--list"), f"{commands}restored {summary}")
         self.assertEqual(self.newest(), f"{int(bad.split('-')[0]) + 1}-2")
         self.assertEqual((self.state(), self.call("GET", "other")), (before, b"2"))
         self.assertIn("restored 0 keys", self.roll_back(good[0]))
+
+    def test_a_rollback_prints_only_a_summary(self):
+        version = self.run_all("MSET c/a 1 c/b 1 c/c 1")
+        self.run_all("DEL c/a c/b; MSET c/c 2 c/d 1 c/e 1 c/f 1")
+        command = self.command("rollback", "--prefix", "c/", version)
+        done = subprocess.run(command, capture_output=True, text=True)
+        self.assertEqual(done.stdout, f"restored 6 keys under c/ to {version}\n")
+        self.assertIn("2 created, 1 changed, 3 deleted", done.stderr)
+
+    def test_only_missing_keys_return(self):
+        version = self.run_all("MSET c/a 1 c/again 1; HSET c/h f 1 g 2; SADD c/s a b; RPUSH c/l 1")
+        before = self.state()
+        flushed = self.run_all("FLUSHDB; MSET c/again 2 c/new 2; HSET c/l f 1")
+        later = self.state()
+        preview = self.roll_back(version, "--missing", "--dry-run")
+        self.assertRegex(preview, r"^SET c/a 1 NX\nRESTORE c/h .*\nRESTORE c/s .*\nwould restore 3")
+        self.assertEqual(self.newest(), flushed)
+        summary = f"restored 3 missing keys under c/ to {version}\n"
+        self.assertEqual(self.roll_back(version, "--missing"), summary)
+        self.assertEqual(self.state(), before | later)
+        self.assertIn("need --prefix", self.kvorum("rollback", "k", "1-0", "--missing", status=2))
 
     def test_random_changes_are_undone(self):
         chance = random.Random(SEED)
@@ -170,6 +192,15 @@ class WholeHistory(RollbackCase):
         writes = ["SET elsewhere 1", "DEL c/c", "SET c/b 2", "SET c/new 1"]
         self.through_relay(lambda: not self.run_all(writes.pop()), version)
         self.assertEqual((self.state(), writes), (before, []))
+
+    def test_a_missing_key_that_is_written_during_the_rollback_stays(self):
+        version = self.run_all("MSET c/a 1 c/b 1; HSET c/h f 1 g 1; SADD c/s a")
+        self.run_all("FLUSHDB")
+        writes = "SET c/a 2; HSET c/h f 2; SADD c/s b; INCR c/n"
+        output = self.through_relay(lambda: not self.run_all(writes), version, "--missing", "--list")
+        self.assertEqual(output, f"SET c/b 1 NX\nrestored 1 missing key under c/ to {version}\n")
+        reads = [("MGET", "c/a", "c/b", "c/n"), ("HGETALL", "c/h"), ("SMEMBERS", "c/s")]
+        self.assertEqual(self.client.pipeline(reads), [[b"2", b"1", b"1"], [b"f", b"2"], [b"b"]])
 
     def test_it_gives_up_on_keys_that_keep_changing(self):
         version = self.run_all("SET c/a 1")

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
 """A rollback leaves live machines and sessions alone, and revives no dead machine."""
 
-import json
 import re
 import unittest
 
 from tests.clients import harness
 from tests.consul.agent_process import AgentProcess
 from tests.consul.agents import one_node
+from tests.consul.own_keys import record
 from tests.consul.registrations import PASSING, WAIT_SECONDS, ids, put, register
 from tests.maintenance.archive_case import ArchiveCase
 
@@ -71,7 +71,7 @@ class Rollbacks:
         sessions = self.sessions()
 
         for prefix in ("reg/web/", ""):
-            output = self.roll_back(good, prefix)
+            output = self.roll_back(good, prefix, "--list")
             self.assertNotRegex(output, r"(?m)^[A-Z]+ .*(live|gone|serfHealth)")
         self.assertEqual(
             sorted(ids(self.member.get(WEB + "?passing"))),
@@ -82,26 +82,45 @@ class Rollbacks:
         self.assertEqual((self.holder("moved"), self.holder("released")), (successor, None))
 
     def test_sessions_and_locks_return_after_a_flush(self):
+        self.expect_sessions_to_return(["FLUSHDB"])
+
+    def test_sessions_and_locks_return_among_the_missing_keys(self):
+        self.expect_sessions_to_return(["FLUSHDB"], "--missing")
+
+    def test_sessions_and_locks_return_after_the_loss_of_all_keys(self):
+        self.expect_sessions_to_return(["DELALL", "*"])
+
+    def expect_sessions_to_return(self, accident, *flags):
         agent = self.agent("m1")
         register(agent, "web", "a", Check=PASSING)
         tied = self.lock(agent, "tied", Checks=["serfHealth", "service:a"])
         timed = self.lock(agent, "timed", TTL="10m")
         good = self.newest()
-        self.call("FLUSHDB")
+        self.call(*accident)
         harness.wait_for_value(lambda: ids(self.member.get(WEB + "?passing")), ["a"], WAIT_SECONDS)
-        self.roll_back(good)
+        self.roll_back(good, "", *flags)
         put(agent, f"/v1/session/renew/{timed}")
         self.assertEqual((self.holder("tied"), self.holder("timed")), (tied, timed))
         put(agent, f"/v1/session/destroy/{tied}")
         self.assertIsNone(self.holder("tied"))
 
-    def test_a_rollback_right_after_a_flush_waits_for_the_heartbeats(self):
+    def test_a_rollback_right_after_the_loss_waits_for_the_heartbeats(self):
         tied = self.lock(self.agent("m1"), "tied")
         good = self.newest()
-        self.call("FLUSHDB")
+        self.call("DELALL", "*")
         self.roll_back(good)
         self.assertTrue(self.call("EXISTS", "reg/_health/_nodes/m1/serfHealth"))
         self.assertEqual(self.holder("tied"), tied)
+
+    def test_a_missing_lock_that_is_taken_again_keeps_its_holder(self):
+        self.lock(self.member, "taken")
+        kept = self.lock(self.member, "kept")
+        good = self.newest()
+        self.call("FLUSHDB")
+        successor = self.lock(self.member, "taken")
+        self.roll_back(good, "", "--missing")
+        self.assertEqual((self.holder("taken"), self.holder("kept")), (successor, kept))
+        self.assertEqual(self.sessions(), {successor, kept})
 
     def test_a_maintenance_does_not_end(self):
         self.call("SET", "reg/web/static", "h:2")
@@ -205,17 +224,18 @@ class Rollbacks:
 
     def test_the_instances_of_a_dead_member_return_as_critical(self):
         own = {"agent": True, "id": "1", "address": "192.0.2.2", "server_port": 6379}
-        self.call("SET", "reg/_nodes/m", json.dumps({"consul": own, "checks": [HEARTBEAT]}))
+        self.call("SET", "reg/_nodes/m", record(consul=own, checks=[HEARTBEAT]))
         self.call("SET", "reg/_health/_nodes/m/serfHealth", "passing", "PX", 600_000)
         self.call("SET", "reg/web/a@m", '{"host":"h","port":1,"consul":{"agent":true}}')
         good = self.newest()
         self.assertEqual(ids(self.member.get(WEB + "?passing")), ["a"])
-        self.call("FLUSHDB")
-        self.roll_back(good, "reg/web/")
-        self.assertEqual(ids(self.member.get(WEB)), [])
-        self.roll_back(good)
-        self.assertEqual(ids(self.member.get(WEB)), ["a"])
-        self.assertEqual(ids(self.member.get(WEB + "?passing")), [])
+        for flags in [], ["--missing"]:
+            self.call("DELALL", "*")
+            self.roll_back(good, "reg/web/", *flags)
+            self.assertEqual(ids(self.member.get(WEB)), [])
+            self.roll_back(good, "", *flags)
+            self.assertEqual(ids(self.member.get(WEB)), ["a"])
+            self.assertEqual(ids(self.member.get(WEB + "?passing")), [])
 
 
 class FromHistory(Rollbacks, ArchiveCase):

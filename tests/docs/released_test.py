@@ -38,6 +38,12 @@ STEPS = [
         "\\n' multi",
         "\\n' 'config set watch.history.versioned_prefixes *' multi",
     ),
+    Step(
+        "The output of `kvorum rollback`",
+        "docs/operations/archive.md",
+        "--archive $archive --nodes",
+        "--list --archive $archive --nodes",
+    ),
 ]
 
 

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """`kvorum rollback --prefix --archive`. KVORUM_SEED selects the random changes."""
 
+import concurrent.futures
 import contextlib
 import datetime
 import os
 import random
+import threading
 import time
 import unittest
 
@@ -115,6 +117,43 @@ class Rollback(ArchiveCase):
             self.roll_back(moment)
             self.assertTrue(self.state() == states[moment], f"seed {SEED}, at {moment}")
 
+    def test_missing_keys_return_while_an_application_writes(self):
+        def write():
+            with self.node.client() as client:
+                for number in range(0, 3000, 2):
+                    client.call("SET", f"c/n{number}", "later")
+                    written.append(f"c/n{number}".encode())
+                    if done.is_set():
+                        return
+
+        self.start()
+        self.call("MSET", *(word for number in range(3000) for word in (f"c/n{number}", "old")))
+        self.run_all("SET c/timed 1 EX 9999; RPUSH c/list a b; EXPIRE c/list 9999; ZADD c/z 1 a")
+        good, before = self.run_all("XADD c/x 1 a 1; RPUSH c/again a b"), self.state()
+        self.run_all("FLUSHDB; RPUSH c/again c; SET c/new 1")
+        later, written, done = self.state(), [], threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writer = pool.submit(write)
+            try:
+                output = self.roll_back(good, "--missing")
+            finally:
+                done.set()
+                writer.result()
+        self.assertRegex(output, r"restored \d+ missing keys")
+        later |= {key: (b"string", b"later", -1) for key in written}
+        self.assertTrue(self.state() == before | later)
+
+    def test_missing_keys_need_not_fit_into_a_transaction(self):
+        self.start()
+        for number in range(30):
+            self.call("SET", f"c/{number}", "v" * 100_000)
+        good, before = self.newest(), self.state()
+        with harness.running("kvorum", "--server.max-command-bytes", "1MiB") as other:
+            call(other, "SET", "other", 1)
+            self.roll_back(good, node=other, source=self.strands()[0], status=1)
+            self.roll_back(good, "--missing", node=other, source=self.strands()[0])
+            self.assertEqual(call(other, "DBSIZE"), len(before) + 1)
+
     def test_a_time_a_database_and_deadlines_that_have_passed(self):
         self.start()
         self.run_all("SET c/a 0; SELECT 3; SET c/a 1; SET c/lease 1 PX 1500")
@@ -208,7 +247,8 @@ class Rollback(ArchiveCase):
             good = call(self.node, "FETCH", "none")[0].decode()
             cluster.write("c/a", "2")
             follower.clock.wrong_by(1200)
-            self.assertEqual(self.roll_back(good, node=follower).splitlines()[:-1], ["SET c/a 1"])
+            output = self.roll_back(good, "--list", node=follower)
+            self.assertEqual(output.splitlines()[:-1], ["SET c/a 1"])
 
     def test_the_base_before_a_damaged_one_is_used(self):
         running = self.start("--every", "500ms")

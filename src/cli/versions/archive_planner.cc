@@ -43,6 +43,10 @@ client::Request writing_command(const std::string& key, const ArchivedKey& then)
   return {"SET", key, then.value, "PXAT", deadline};
 }
 
+bool is_due(const ArchivedKey& then, UnixMillis time) {
+  return then.deadline != 0 && then.deadline <= time;
+}
+
 // RENEW is the only way to move a deadline without a change. The values must still be compared,
 // because the id may be of another history.
 bool may_be_renewed(const ArchivedKey& then, const ListedKey* now) {
@@ -99,35 +103,17 @@ class ArchivePlanner {
     const Expected<LiveKeys> live = read_live_keys(client_, rollback_);
     if (!live) return tl::unexpected(live.error());
     for (const auto& [key, now] : listing->keys) {
-      if (now.modified > listing->id && !live->keeps(key)) return std::nullopt;
-    }
-    KeyChanges changes;
-    std::vector<std::string> wanted;
-    for (const auto& [key, now] : listing->keys) {
-      if (!archived_.contains(key)) changes[key] = {client::Request{"DEL", key}};
-    }
-    const auto is_due = [&](const ArchivedKey& then) {
-      return then.deadline != 0 && then.deadline <= cluster->time;
-    };
-    for (const auto& [key, then] : archived_) {
-      const ListedKey* now = listing->find(key);
-      if (!is_due(then) || may_be_renewed(then, now)) {
-        wanted.push_back(key);
-      } else if (now != nullptr) {
-        changes[key] = {client::Request{"DEL", key}};
+      if (now.modified > listing->id && !live->keeps(key) && !rollback_.only_missing) {
+        return std::nullopt;
       }
     }
-    if (const auto compared = compare(wanted, *listing); !compared)
-      return tl::unexpected(compared.error());
-    for (const std::string& key : wanted) {
-      if (listing->find(key) != nullptr && !compared_.at(key).differs) continue;
-      const ArchivedKey& then = archived_.at(key);
-      changes[key] = {is_due(then) ? client::Request{"DEL", key} : writing_command(key, then)};
-    }
+    Expected<KeyChanges> changes = rollback_.only_missing ? missing_keys(*listing, cluster->time)
+                                                          : differences(*listing, cluster->time);
+    if (!changes) return tl::unexpected(changes.error());
     finisher_.use_archive([this](const std::string& key, EventId id, uint64_t revision) {
       return find_version(key, id, revision);
     });
-    auto plan = finisher_.finish(client_, rollback_, *listing, *live, std::move(changes));
+    auto plan = finisher_.finish(client_, rollback_, *listing, *live, std::move(*changes));
     if (!plan || !*plan) return plan;
     if (const auto fits = check_sizes(**plan); !fits) return tl::unexpected(fits.error());
     return plan;
@@ -138,6 +124,40 @@ class ArchivePlanner {
     EventId modified;  // of the key in the cluster; 0-0 if it was not listed
     bool differs = false;
   };
+
+  Expected<KeyChanges> missing_keys(const KeyListing& listing, UnixMillis time) const {
+    KeyChanges changes;
+    for (const auto& [key, then] : archived_) {
+      if (listing.find(key) != nullptr || is_due(then, time)) continue;
+      changes[key].push_back(writing_command(key, then));
+    }
+    return changes;
+  }
+
+  Expected<KeyChanges> differences(const KeyListing& listing, UnixMillis time) {
+    KeyChanges changes;
+    std::vector<std::string> wanted;
+    for (const auto& [key, now] : listing.keys) {
+      if (!archived_.contains(key)) changes[key] = {client::Request{"DEL", key}};
+    }
+    for (const auto& [key, then] : archived_) {
+      const ListedKey* now = listing.find(key);
+      if (!is_due(then, time) || may_be_renewed(then, now)) {
+        wanted.push_back(key);
+      } else if (now != nullptr) {
+        changes[key] = {client::Request{"DEL", key}};
+      }
+    }
+    if (const auto compared = compare(wanted, listing); !compared)
+      return tl::unexpected(compared.error());
+    for (const std::string& key : wanted) {
+      if (listing.find(key) != nullptr && !compared_.at(key).differs) continue;
+      const ArchivedKey& then = archived_.at(key);
+      changes[key] = {is_due(then, time) ? client::Request{"DEL", key}
+                                         : writing_command(key, then)};
+    }
+    return changes;
+  }
 
   // Ids cannot decide: the archive may be of another history, and consumer groups change without
   // one. If a key changes between the listing and its reading, the plan's conditions fail. A key

@@ -39,7 +39,7 @@ class HistoryPlanner {
     if (!live) return tl::unexpected(live.error());
     if (const auto read = read_later(listing->id); !read) return tl::unexpected(read.error());
     for (const auto& [key, id] : last_changes_) {
-      if (id > listing->id && !live->keeps(key)) return std::nullopt;
+      if (id > listing->id && !live->keeps(key) && !rollback_.only_missing) return std::nullopt;
     }
     if (const auto read = read_earlier(*listing); !read) return tl::unexpected(read.error());
     return plan_for(*listing, *live);
@@ -51,6 +51,10 @@ class HistoryPlanner {
         fmt::format("the history no longer reaches back to {}: it begins after {}. If you keep an "
                     "archive, use --archive",
                     rollback_.moment, oldest));
+  }
+
+  bool stays(const std::string& key, const KeyListing& listing) const {
+    return rollback_.only_missing && listing.find(key) != nullptr;
   }
 
   // The node has reached `listed`.
@@ -85,6 +89,7 @@ class HistoryPlanner {
     // Copies, so that a read that fails halfway can be repeated.
     std::map<std::string, KeyPast> open;
     for (auto& [key, past] : changed_) {
+      if (stays(key, listing)) continue;
       if (past.needs_earlier()) past.conclude_from(listing.find(key));
       if (past.needs_earlier()) open.emplace(key, past);
     }
@@ -112,6 +117,7 @@ class HistoryPlanner {
     size_t obstacles = 0;
     bool lacks_versions = false;
     for (const auto& [key, past] : changed_) {
+      if (stays(key, listing)) continue;
       Result<std::vector<client::Request>> commands =
           past.restoring_commands(key, listing.find(key));
       if (!commands && live.can_do_without(key, past.old_elements())) {

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/own_keys.h"
 #include "cli/node_option.h"
 #include "cli/versions/history.h"
 #include "client/event.h"
@@ -18,7 +19,6 @@ using Commands = std::vector<client::Request>;
 
 constexpr size_t kLiveKeysPerPage = 5000;
 constexpr std::string_view kSessionIdForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
-constexpr std::string_view kCheckerPath = "_health/_checker";
 
 // Longer strings and elements come as null.
 Expected<void> visit_keys(client::Remote& client, const std::string& prefix, size_t value_bytes_max,
@@ -84,10 +84,6 @@ uint64_t lease_ms_of(std::string_view record) {
   return lease != json.end() && lease->is_number_unsigned() ? lease->get<uint64_t>() : 0;
 }
 
-bool is_member_node(const client::Record& record) {
-  return record.is_node() && record.is_of_agent && record.port != 0;
-}
-
 }  // namespace
 
 // Reading
@@ -131,11 +127,12 @@ Expected<void> LiveKeys::read_registry(client::Remote& client) {
       registered.insert(entry.key);
       is_live |= element.expires;
     }
-    const auto record = record_of(entry.key, entry.value.text);
-    if (record != nullptr && is_member_node(*record)) member_nodes_.insert(entry.key);
+    const auto member = member_node(entry.key, entry.value.text);
+    if (member != nullptr) member_nodes_.insert(entry.key);
     // A member that has lost its node writes it again, but without the checks of its callers.
-    const bool is_bare = record != nullptr && is_member_node(*record) && record->checks.size() == 1;
-    if (is_live || (record != nullptr && record->is_of_agent && !is_bare)) live_.insert(entry.key);
+    const bool is_bare = member != nullptr && member->checks.size() == 1;
+    if (is_live || (is_own_record(entry.key, entry.value.text) && !is_bare))
+      live_.insert(entry.key);
   };
   for (const std::string& registry : registries_) {
     if (auto read = visit_keys(client, registry, client::kNodeBytesMax, take); !read) return read;
@@ -181,7 +178,7 @@ std::optional<LiveKeys::State> LiveKeys::state_of(std::string_view key) const {
   const std::optional<size_t> bytes = prefix_bytes_of(key);
   if (!bytes || !key.substr(*bytes).starts_with(kHealthFolder)) return std::nullopt;
   const auto path = client::HealthPath::parse(key.substr(*bytes));
-  if (key.substr(*bytes) == kCheckerPath) return State{};  // the leader's own key
+  if (key.substr(*bytes) == kFencePath) return State{};
   if (!path || path->leaf == client::kMaintenanceLeaf) return std::nullopt;
   return State{std::string(key.substr(0, *bytes)).append(path->subject), path->leaf};
 }
@@ -190,6 +187,19 @@ bool LiveKeys::is_maintenance(std::string_view key) const {
   const auto path =
       client::HealthPath::parse(key.substr(prefix_bytes_of(key).value_or(key.size())));
   return path && path->leaf == client::kMaintenanceLeaf;
+}
+
+bool LiveKeys::is_own_record(std::string_view key, std::string_view value) const {
+  const std::optional<size_t> bytes = prefix_bytes_of(key);
+  return bytes && is_own_key(key.substr(*bytes), [&](std::string_view path) {
+           return path == key.substr(*bytes) && is_agents_record(value);
+         });
+}
+
+std::unique_ptr<client::Record> LiveKeys::member_node(const std::string& key,
+                                                      std::string_view value) const {
+  auto record = is_own_record(key, value) ? record_of(key, value) : nullptr;
+  return record != nullptr && record->is_node() && record->port != 0 ? std::move(record) : nullptr;
 }
 
 std::unique_ptr<client::Record> LiveKeys::record_of(const std::string& key,
@@ -224,14 +234,22 @@ std::optional<std::string> LiveKeys::name_in(std::string_view folder,
   return key.substr(consul_prefix_->size() + folder.size());
 }
 
+bool LiveKeys::is_of_session(const std::string& key) const {
+  const auto is_in = [&](std::string_view folder) {
+    return is_session_id(name_in(folder, key).value_or(""));
+  };
+  return is_in("session/") || is_in("lease/") || is_in("held/");
+}
+
 // Deciding
 
 bool LiveKeys::keeps(const std::string& key) const {
-  const auto is_of_session = [&](std::string_view folder) {
-    return is_session_id(name_in(folder, key).value_or(""));
-  };
-  return live_.contains(key) || is_of_session("session/") || is_of_session("lease/") ||
-         is_of_session("held/");
+  return live_.contains(key) || is_of_session(key);
+}
+
+bool LiveKeys::is_part_of_session(const std::string& key, const Commands& commands) const {
+  if (!name_in("kv/", key)) return is_of_session(key);
+  return key.ends_with(kSemaphoreEntry) || !holder_in(written_elements(commands)).empty();
 }
 
 bool LiveKeys::can_do_without(const std::string& key, const KeyElements& then) const {
@@ -296,18 +314,17 @@ void LiveKeys::spare_transient(KeyChanges& changes, std::set<std::string>& left_
 // For a key that is no state. `kvorum agent` publishes its records again by itself. A member has
 // its records only here.
 bool LiveKeys::may_restore(const std::string& key, const KeyChanges& changes) const {
-  const auto record = record_of(key, written_text(changes.at(key)));
-  if (record != nullptr && is_member_node(*record)) return true;
+  const std::string_view value = written_text(changes.at(key));
+  if (member_node(key, value) != nullptr) return true;
   if (member_nodes_.contains(key)) return false;
-  if (record == nullptr || !record->is_of_agent) return true;
-  if (record->is_node()) return false;
+  if (!is_own_record(key, value)) return true;
+  const auto record = record_of(key, value);
+  if (record == nullptr || record->is_node()) return false;
   // Without its node, the instance of a dead member would be healthy.
   const std::string node = layout_.node_key(record->node);
   if (member_nodes_.contains(node)) return true;
   const auto change = changes.find(node);
-  if (change == changes.end()) return false;
-  const auto restored = record_of(node, written_text(change->second));
-  return restored != nullptr && is_member_node(*restored);
+  return change != changes.end() && member_node(node, written_text(change->second)) != nullptr;
 }
 
 void LiveKeys::spare_registry(KeyChanges& changes) const {

@@ -33,6 +33,11 @@ class LiveKeys {
 
   // The key stays as it is, whatever it was before.
   bool keeps(const std::string& key) const;
+  // The keys of the registry depend on each other, so they return in one transaction.
+  bool is_in_registry(const std::string& key) const { return prefix_bytes_of(key).has_value(); }
+  // Whether the change is part of a session that returns. If one part cannot, none may.
+  bool is_part_of_session(const std::string& key,
+                          const std::vector<client::Request>& commands) const;
   // For a key that the history cannot restore. True if it would not have been restored anyway.
   // `then` is empty if its old content is not known.
   bool can_do_without(const std::string& key, const KeyElements& then) const;
@@ -58,6 +63,11 @@ class LiveKeys {
   // Nothing for a maintenance, which an operator has decided.
   std::optional<State> state_of(std::string_view key) const;
   bool is_maintenance(std::string_view key) const;
+  // Whether base/own_keys.h counts the key as a record of an agent or member, with this value.
+  bool is_own_record(std::string_view key, std::string_view value) const;
+  // Null unless it is the own record of a member's node.
+  std::unique_ptr<client::Record> member_node(const std::string& key, std::string_view value) const;
+  bool is_of_session(const std::string& key) const;
   std::unique_ptr<client::Record> record_of(const std::string& key, std::string_view value) const;
   // Whether the registry reads the element as an instance or a node.
   bool is_registered(const std::string& key, const KeyElement& element) const;

@@ -7,6 +7,7 @@
 #include "base/key_selection.h"
 #include "cli/printing.h"
 #include "cli/versions/history.h"
+#include "cli/versions/key_creation.h"
 #include "client/event.h"
 #include "resp/request_writer.h"
 
@@ -90,8 +91,35 @@ Expected<LiveKeys> read_live_keys(client::Remote& client, const PrefixRollback& 
 RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing,
                            const LiveKeys& live, KeyChanges changes, std::set<std::string> spared)
     : left_out(std::move(spared)) {
-  std::set<std::string> untouched(rollback.kept.begin(), rollback.kept.end());
   for (const std::string& kept : rollback.kept) changes.erase(kept);
+  keys = changes.size();
+  if (!rollback.only_missing) add_conditions(rollback, listing, live, changes);
+  for (auto& [key, own] : changes) {
+    if (listing.find(key) == nullptr) ++created;
+    if (own.back()[0] == "DEL") ++deleted;
+    if (rollback.only_missing) {
+      add_missing(live, key, std::move(own));
+    } else {
+      std::ranges::move(own, std::back_inserter(commands));
+    }
+  }
+}
+
+// A condition on a range would fail as long as applications write, so each key has its own.
+void RollbackPlan::add_missing(const LiveKeys& live, const std::string& key,
+                               std::vector<client::Request> own) {
+  if (!live.is_part_of_session(key, own) && turn_into_creation(own)) {
+    (live.is_in_registry(key) ? commands : creations).push_back(std::move(own.front()));
+    return;
+  }
+  conditions.push_back(condition_for({key, key + '\0'}, KeyListing()));
+  std::ranges::move(own, std::back_inserter(commands));
+}
+
+// For the ranges between the keys that are kept.
+void RollbackPlan::add_conditions(const PrefixRollback& rollback, const KeyListing& listing,
+                                  const LiveKeys& live, const KeyChanges& changes) {
+  std::set<std::string> untouched(rollback.kept.begin(), rollback.kept.end());
   for (const auto& [key, now] : listing.keys) {
     if (live.keeps(key) && !changes.contains(key)) untouched.insert(key);
   }
@@ -106,8 +134,6 @@ RollbackPlan::RollbackPlan(const PrefixRollback& rollback, const KeyListing& lis
     rest.from = kept + '\0';
   }
   conditions.push_back(condition_for(rest, listing));
-  keys = changes.size();
-  for (auto& [key, own] : changes) std::ranges::move(own, std::back_inserter(commands));
 }
 
 Expected<std::optional<RollbackPlan>> PlanFinisher::finish(client::Remote& client,

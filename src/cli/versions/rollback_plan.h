@@ -26,7 +26,9 @@ struct PrefixRollback {
   std::string moment;             // as the user wrote it
   std::vector<std::string> kept;  // keys that stay as they are
   uint32_t database = 0;
+  bool only_missing = false;  // every key that exists stays as it is
   bool dry_run = false;
+  bool lists = false;  // prints each command
   Millis patience{0};  // for nodes that fail
 };
 
@@ -57,11 +59,21 @@ struct RollbackPlan {
   RollbackPlan(const PrefixRollback& rollback, const KeyListing& listing, const LiveKeys& live,
                KeyChanges changes, std::set<std::string> spared);
 
-  std::vector<client::Request> conditions;  // for the ranges between the keys that are kept
+  // One transaction.
+  std::vector<client::Request> conditions;
   std::vector<client::Request> commands;
+  // Sent after the transaction. Each creates one key, unless that exists by then.
+  std::vector<client::Request> creations;
   size_t keys = 0;
+  size_t created = 0;  // of those keys
+  size_t deleted = 0;
   std::set<std::string> left_out;  // keys whose change is left out, wholly or in part
   std::string advice;              // if a session is left out for lack of versions
+
+ private:
+  void add_conditions(const PrefixRollback& rollback, const KeyListing& listing,
+                      const LiveKeys& live, const KeyChanges& changes);
+  void add_missing(const LiveKeys& live, const std::string& key, std::vector<client::Request> own);
 };
 
 // The last step of a planner: it spares the live keys among the changes. Use one for all attempts.

@@ -161,6 +161,10 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
                 "An id that `kvorum log` lists; with --archive also a time");
   flags.add("--prefix", &prefix, "Restore all keys that begin with the name, in one transaction");
   flags.add("--before", &before, "Restore the state before the change: undo it and all later ones");
+  flags.add("--missing", &rollback.only_missing,
+            "With --prefix: restore only the keys that are missing now, and keep all others");
+  flags.add("--list", &rollback.lists,
+            "With --prefix or --before: print each command that has run");
   flags.add("--dry-run", &rollback.dry_run,
             "With --prefix or --before: only print what would change");
   flags.add("--keep", &rollback.kept, "With --prefix: leave this key as it is; may be repeated");
@@ -172,8 +176,9 @@ int run_rollback(const Arguments& arguments, const ReadArchive& read) {
   const std::string archive = archives.empty() ? "" : archives.front();
   if (archives.size() != (archive.empty() ? 0 : 1))
     return flags.refuse("--archive needs one folder");
-  if (!prefix && ((rollback.dry_run && !before) || !rollback.kept.empty() || !archive.empty())) {
-    return flags.refuse("--archive, --dry-run and --keep need --prefix");
+  if (!prefix && (((rollback.dry_run || rollback.lists) && !before) || rollback.only_missing ||
+                  !rollback.kept.empty() || !archive.empty())) {
+    return flags.refuse("--archive, --dry-run, --keep, --list and --missing need --prefix");
   }
   std::optional<EventId> id = EventId::parse(rollback.moment);
   if (before) {
