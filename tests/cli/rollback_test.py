@@ -197,7 +197,8 @@ class WholeHistory(RollbackCase):
         version = self.run_all("MSET c/a 1 c/b 1; HSET c/h f 1 g 1; SADD c/s a")
         self.run_all("FLUSHDB")
         writes = "SET c/a 2; HSET c/h f 2; SADD c/s b; INCR c/n"
-        output = self.through_relay(lambda: not self.run_all(writes), version, "--missing", "--list")
+        flags = ("--missing", "--list")
+        output = self.through_relay(lambda: not self.run_all(writes), version, *flags)
         self.assertEqual(output, f"SET c/b 1 NX\nrestored 1 missing key under c/ to {version}\n")
         reads = [("MGET", "c/a", "c/b", "c/n"), ("HGETALL", "c/h"), ("SMEMBERS", "c/s")]
         self.assertEqual(self.client.pipeline(reads), [[b"2", b"1", b"1"], [b"f", b"2"], [b"b"]])

@@ -49,7 +49,7 @@ class Mapping(unittest.TestCase):
     def catch_up(self, importer, db, source_db=0):
         importer.wait_until(lambda: "following" in importer.output(), "the importer follows")
         mark = b"%d" % call_in(importer.redis, source_db, "INCR", "mark")
-        return importer.wait_until(lambda: call_in(self.node, db, "GET", "mark") == mark, "the mark")
+        return importer.wait_until(lambda: call_in(self.node, db, "GET", "mark") == mark, "a mark")
 
     def expect_mapped(self, mapping, libraries=()):
         """`mapping` has the source and its database for each database of the node."""
@@ -154,7 +154,8 @@ class Mapping(unittest.TestCase):
 
     def test_an_append_only_file(self):
         text = "SET gone 1; flushall; SET a 1; SELECT 1; SET b 1; SELECT 0; SET c 1; move c 1"
-        self.ends(self.start("--map", "0:3", url=self.commands(text)), 0, "1 commands of database 1")
+        importer = self.start("--map", "0:3", url=self.commands(text))
+        self.ends(importer, 0, "1 commands of database 1")
         run(self.redis, "SET a 1")
         self.expect_mapped({3: (self.redis, 0)})
         for text in "SET b 1; swapdb 0 1", "SET b 1; EVAL redis.call('FLUSHALL') 0":

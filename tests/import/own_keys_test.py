@@ -10,7 +10,6 @@ import unittest
 
 from etcd_cluster import Etcd, put
 from redis_import import Importer, call, run, source
-from tests.clients import harness
 from tests.consul.agents import one_node
 from tests.consul.own_keys import machine, mset
 
