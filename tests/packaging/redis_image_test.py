@@ -182,11 +182,53 @@ class Containers(unittest.TestCase):
             with self.running(box, user=0):
                 self.assertIn("runs as root", self.log.read_text())
 
-    def test_only_a_script_keeps_roots_rights_for_a_private_file(self):
+    def test_a_script_keeps_roots_rights_for_a_private_file(self):
         box = self.container(files={"/etc/a.conf": self.file("timeout 99\n", 0o600)})
-        self.assertIn("/etc/a.conf", self.output(box, "redis-server /etc/a.conf", 1))
         with self.running(box, "sh -c 'exec redis-server /etc/a.conf'", user=0):
             self.assertIn("runs as root", self.log.read_text())
+
+    def test_only_the_node_gets_copies_of_private_files_on_a_read_only_mount(self):
+        etc = self.volume(0, mode=0o700)
+        (etc / "ca").mkdir()
+        request = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=a".split()
+        run(*request, "-keyout", etc / "key", "-out", etc / "ca/cert")
+        tls = "tls-port 6380\ntls-cert-file /conf/ca/cert\ntls-ca-cert-dir /conf/ca\n"
+        (etc / "a.conf").write_text(f"{tls}include '/conf/b*.conf'\r\ndatabases 3")
+        (etc / "b.conf").write_text("aclfile ../conf/users\ndatabases 2\ntimeout 98")
+        (etc / "c.conf").write_text("timeout 99")
+        (etc / "users").write_text("user default on >own ~* &* +@all\n")
+        box = self.container(files={"/conf": etc})
+        command = "/conf/a.conf --tls-key-file /conf/key --include /conf/c.conf"
+        with self.running(box, command, password="own") as client:
+            self.assertEqual(client.call("CONFIG", "GET", "timeout")[1], b"99")
+            self.assertEqual(client.call("CONFIG", "GET", "databases")[1], b"3")
+            client.call("CONFIG", "SET", "timeout", 97)
+            self.assertRaises(harness.ReplyError, client.call, "CONFIG", "REWRITE")
+            self.assertRaises(harness.ReplyError, client.call, "ACL", "SAVE")
+            copies = [each for each in (self.server / "root/dev/shm").rglob("*") if each.is_file()]
+            modes = {(each.stat().st_uid, each.stat().st_mode & 0o777) for each in copies}
+            self.assertEqual(modes, {(999, 0o400)})
+
+    def test_the_node_cannot_choose_the_files_that_are_copied(self):
+        secret = {"/run/secret": self.file("user default on nopass\n", 0o600)}
+        volume = self.volume(999)
+        (volume / "a.conf").write_text("aclfile /run/secret\n")
+        (volume / "link").symlink_to("/run/secret")
+        os.lchown(volume / "link", 999, 999)
+        box = self.container({"/data": volume}, secret)
+        for command in "/data/a.conf", "--include /data/a.conf", "--aclfile /data/link":
+            self.assertIn("It gets no copy", self.output(box, command, 1))
+
+    def test_valkey_cli_reads_valkeys_variables(self):
+        box = self.container()
+        with self.running(box, "--port 7000 --bind 127.0.0.2 " + ADDRESS, port=7000) as client:
+            client.call("ACL", "SETUSER", "a", "on", f">{PASSWORD}", "+acl")
+            given = {"AUTH": PASSWORD, "USER": "a", "HOST": "127.0.0.2", "PORT": "7000"}
+            box.variables |= {f"VALKEYCLI_{name}": value for name, value in given.items()}
+            box.variables["REDISCLI_AUTH"] = "another"
+            self.assertEqual(box.run("valkey-cli", "acl", "whoami"), "a")
+            box.variables["VALKEYCLI_PORT"] = "1"
+            self.assertEqual(box.run("valkey-cli", "-p", "7000", "acl", "whoami"), "a")
 
     def test_it_takes_over_the_dir_of_the_options(self):
         files = {"/etc/a.conf": self.file("include /etc/b*.conf\n")}

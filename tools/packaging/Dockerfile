@@ -26,7 +26,7 @@ COPY --chmod=755 tools/packaging/kvorum-entrypoint /usr/local/bin/
 RUN install -d -o kvorum -g kvorum /data && \
     ln -s kvorum-entrypoint /usr/local/bin/redis-server && \
     ln -s kvorum-entrypoint /usr/local/bin/valkey-server && \
-    ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli
+    ln -s kvorum-entrypoint /usr/local/bin/valkey-cli
 
 # Starts as root, so that the entry point can take over a volume before it drops its rights.
 FROM installed AS redis
