@@ -107,6 +107,7 @@ class System:
 
     def purge(self):
         (self.root / "var/lib/kvorum-agent/registrations").mkdir(parents=True)
+        (self.root / "var/log/kvorum-agent").mkdir()
         output = self.run("dpkg", "--purge", "kvorum")
         kept = {"/var/lib/kvorum", "/var/lib/kvorum-backups"}
         self.checks.equal("purging leaves only data and backups", self.traces(), kept)

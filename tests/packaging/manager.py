@@ -68,6 +68,8 @@ class Service:
         files |= {"/proc": self.mount_proc(), CONFINE: harness.ROOT / "tests/packaging/confine.py"}
         working_folder = self.setting("WorkingDirectory", "/")
         self.box = sandbox.Sandbox(user, [group], working_folder, variables, files, {})
+        self.box.capabilities = self.capabilities("CapabilityBoundingSet")
+        self.box.ambient = self.capabilities("AmbientCapabilities")
         self.mount_folders(root)
         (root / "hosts").write_text("127.0.0.1 localhost\n127.0.0.2 twice\n127.0.0.3 twice\n")
         self.root = root
@@ -76,6 +78,9 @@ class Service:
 
     def setting(self, name, default=""):
         return " ".join(settings(self.unit, name)) or default
+
+    def capabilities(self, name):
+        return self.setting(name).lower().replace("cap_", "").split()
 
     def mount_proc(self):
         """The test's private /run keeps it."""
@@ -96,6 +101,8 @@ class Service:
             for path in paths:
                 mounts = box.writable if parent != "/etc" or path in allowed else box.read_only
                 mounts[path] = box.make_folder(root / path[1:], mode)
+        for path in allowed:
+            box.writable[path] = box.make_folder(root / path[1:], 0o750)
         if self.setting("PrivateTmp") == "yes":
             for path in ("/tmp", "/var/tmp"):
                 box.writable[path] = box.make_folder(root / path[1:], 0o700)
@@ -111,8 +118,10 @@ class Service:
             for word in shlex.split(line.replace("@kvorum_bindir@", sandbox.PROGRAMS)):
                 yield from variables.get(word[1:], "").split() if word[0] == "$" else [word]
 
-        confined = ["python3", "-IS", CONFINE, restrictions(self.unit)]
-        return [[*confined, *expanded(line)] for line in settings(self.unit, name)]
+        return [self.confined(*expanded(line)) for line in settings(self.unit, name)]
+
+    def confined(self, *command):
+        return ["python3", "-IS", CONFINE, restrictions(self.unit), *command]
 
     def execute(self, name):
         return "".join(self.box.run(*command) for command in self.commands(name))

@@ -88,6 +88,7 @@ class Sandbox:
     network: str = ""
     hostname: str = "localhost"
     capabilities: tuple = ()  # what the user 0 may do
+    ambient: tuple = ()  # those of them that any user has
 
     def wrapped(self, command):
         words = ["bwrap", "--clearenv", "--unshare-uts", "--hostname", self.hostname]
@@ -103,7 +104,9 @@ class Sandbox:
             words += ["--setenv", *variable]
         bounds = ",+".join(["-all", *self.capabilities])
         words += ["--remount-ro", "/", "setpriv", "--no-new-privs", f"--bounding-set={bounds}"]
-        words += ["--inh-caps=-all", f"--reuid={self.user}", f"--regid={self.groups[0]}"]
+        ambient = ",+".join(["-all", *self.ambient])
+        words += [f"--inh-caps={ambient}", f"--ambient-caps={ambient}"]
+        words += [f"--reuid={self.user}", f"--regid={self.groups[0]}"]
         return [*words, f"--groups={','.join(map(str, self.groups))}", *command]
 
     def run(self, *command):

@@ -89,6 +89,19 @@ class Units(UnitCase):
                 process.terminate()
         self.assertEqual(process.returncode, 0)
 
+    def test_the_agents_scripts_can_ping_and_its_files_have_folders(self):
+        agent = self.service(AGENT_UNIT, "")
+
+        def opens(family, protocol):
+            code = f"from socket import *; socket({family}, SOCK_RAW, {protocol})"
+            return agent.box.run(*agent.confined("/bin/sh", "-c", f"python3 -IS -c '{code}'"))
+
+        opens("AF_INET", "IPPROTO_ICMP")
+        with self.assertRaisesRegex(RuntimeError, "Address family not supported"):
+            opens("AF_PACKET", 0)
+        for parent in "/var/log", "/run":
+            agent.box.run("touch", f"{parent}/consul/a", f"{parent}/kvorum-agent/a")
+
     def test_a_node_resolves_names_and_runs_checks_without_netlink(self):
         options = "consul: {port: 8500}\nhttp: {port: 9379}\ndns: {port: 8600}\n"
         options += "services: {check_networks: [127.0.0.0/8]}\n"
