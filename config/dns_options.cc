@@ -24,7 +24,8 @@ void add_dns(Rows& rows) {
       "Whether priority, weight and ttl in the JSON of an instance apply on the DNS port. "
       "Turn it off if your programs mean something else by these fields.");
   add("dns.max_stale", number(FIELD(dns.max_stale_ms), 1, kSecondsMax),
-      "Milliseconds without a leader after which the node answers SERVFAIL.");
+      "Milliseconds without a leader after which the node answers SERVFAIL, except for Consul's "
+      "names.");
   add("dns.serve_stale", yes_no(FIELD(dns.serve_stale)),
       "Whether to keep answering from old data after dns.max_stale has passed.");
   add("dns.rate_limit", number(FIELD(dns.rate_limit), 0, 1'000'000'000),

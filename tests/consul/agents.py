@@ -88,7 +88,7 @@ def consul_program():
 
 
 @contextlib.contextmanager
-def real_consul(dns_port=-1):
+def real_consul(dns_port=-1, **more):
     """A single server on loopback that does not look for updates."""
     ports = {name: harness.free_port() for name in ("http", "server", "serf_lan")}
     with tempfile.TemporaryDirectory(prefix="kvorum-consul-") as folder:
@@ -103,6 +103,7 @@ def real_consul(dns_port=-1):
             "log_level": "err",
             "performance": {"raft_multiplier": 1},
             "ports": {**ports, "dns": dns_port, "serf_wan": -1},
+            **more,
         }
         file = pathlib.Path(folder, "settings.json")
         file.write_text(json.dumps(settings))

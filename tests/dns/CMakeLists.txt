@@ -10,7 +10,7 @@ kvorum_process_test(dns.registry SCRIPT registry_test.py SECONDS 8 LABELS dns lo
 kvorum_process_test(dns.zones SCRIPT zones_test.py SECONDS 3 LABELS dns IN_CI_WITH address)
 kvorum_process_test(dns.updates SCRIPT updates_test.py SECONDS 20 LABELS dns long
   IN_CI_WITH address thread)
-kvorum_process_test(dns.consul SCRIPT consul_test.py SECONDS 10 LABELS dns consul
+kvorum_process_test(dns.consul SCRIPT consul_test.py SECONDS 16 LABELS dns consul
   IN_CI_WITH address)
 kvorum_process_test(dns.consul_haproxy SCRIPT consul_haproxy_test.py LABELS dns consul long
   IN_CI_WITH address)

@@ -25,12 +25,70 @@ class ConsulAnswers : public testing::Test, public Model {
 };
 
 TEST(ConsulOptions, SurviveAsOneLine) {
-  const ConsulDnsOptions options{"a.b", "c", "d c\r\n", {{"w=&%*", 5s}, {"*", 1s}}, 7s, true, true,
-                                 9,     2,   true};
+  const ConsulDnsOptions options{"a.b", "c",  "d c\r\n",    {{"w=&%*", 5s}, {"*", 1s}},
+                                 7s,    true, true,         9,
+                                 2,     true, {1, 2, 3, 4}, false};
   EXPECT_TRUE(std::ranges::all_of(options.encode(), [](char c) { return c > ' ' && c <= '~'; }));
   EXPECT_EQ(ConsulDnsOptions::decode(options.encode() + "&later=x").value(), options);
-  for (const char* bad : {"domain=", "domain=a..b", "x", "node_ttl=-1", "ttl.a=4000000000", "a=%4"})
+  for (const char* bad : {"domain=", "domain=a..b", "x", "node_ttl=-1", "ttl.a=4000000000", "a=%4",
+                          "soa_min_ttl=4000000000"})
     EXPECT_FALSE(ConsulDnsOptions::decode(bad)) << bad;
+}
+
+TEST(ConsulOptions, OfOlderAgentsGetTheDefaults) {
+  const char* line =
+      "domain=consul&alt_domain=&datacenter=dc1&node_ttl=0&only_passing=0&enable_truncate=0"
+      "&udp_answer_limit=3&a_record_limit=0&has_recursors=0";
+  EXPECT_EQ(ConsulDnsOptions::decode(line).value(), ConsulDnsOptions());
+  EXPECT_TRUE(ConsulDnsOptions().encode().starts_with(line));
+}
+
+TEST_F(ConsulAnswers, HaveTheGivenTimesInTheirSoa) {
+  options_.soa = {1, 2, 3, 4};
+  const std::string soa = ask("consul", KNOT_RRTYPE_SOA).answers.at(0);
+  EXPECT_TRUE(soa.starts_with("4 ns.consul. ") && soa.ends_with(" 1 2 3 4")) << soa;
+}
+
+TEST_F(ConsulAnswers, AddTheMetadataOfNodesUnlessAskedNotTo) {
+  set("_nodes/n", R"({"meta":{"a":"b"},"consul":{"address":"10.0.0.1"}})");
+  set("web/a@n", R"({"host":"10.0.0.1","port":80,"consul":{"node_address":true}})");
+  for (const size_t texts : {1U, 0U}) {
+    options_.additional_node_meta = texts == 1;
+    EXPECT_EQ(ask("n.node.consul").additional, texts);
+    EXPECT_EQ(ask("web.service.consul", KNOT_RRTYPE_SRV).additional, 1 + texts);
+    EXPECT_EQ(ask("n.node.consul", KNOT_RRTYPE_TXT).answers, Texts{R"(0 "a=b")"});
+  }
+}
+
+TEST_F(ConsulAnswers, PreferTheTaggedAddressesThatTheCallerMaySee) {
+  const std::string tagged = R"({"a\"lan_ipv6":"::9","lan_ipv6":"::1","wan_ipv4":"10.9.9.9"})";
+  for (const std::string node : {"n", "secret"}) {
+    set("_nodes/" + node, R"({"consul":{"address":"10.0.0.1","tagged_addresses":)" + tagged + "}}");
+    set(fmt::format("on-{0}/a@{0}", node),
+        R"({"host":"10.0.0.1","port":80,"consul":{"node_address":true}})");
+  }
+  for (const char* name : {"n.node.consul", "on-n.service.consul"}) {
+    EXPECT_EQ(ask(name).answers, Texts{"0 10.0.0.1"});
+    EXPECT_EQ(ask(name, KNOT_RRTYPE_AAAA).answers, Texts{"0 ::1"});
+  }
+  EXPECT_EQ(ask("on-secret.service.consul", KNOT_RRTYPE_AAAA).answers, Texts{});
+  set("web/a@n", R"({"host":"10.0.0.2","port":80,"consul":{"tagged_addresses":
+      {"lan_ipv6":{"Port":1,"Address":"::2"},"lan_ipv4":{"Address":"10.0.0.3"}}}})");
+  EXPECT_EQ(ask("web.service.consul").answers, Texts{"0 10.0.0.3"});
+  EXPECT_EQ(ask("web.service.consul", KNOT_RRTYPE_AAAA).answers, Texts{"0 ::2"});
+}
+
+TEST_F(ConsulAnswers, KnowOneDatacenterNamespaceAndPartition) {
+  add_instances("web", 1);
+  for (const std::string name : {"web.service.", "kvorum.node.", "_web._tcp."}) {
+    const uint16_t type = name.starts_with('_') ? KNOT_RRTYPE_SRV : KNOT_RRTYPE_A;
+    for (const char* rest : {"DC1.dc", "default.ns", "default.ns.default.ap.dc1.dc"}) {
+      EXPECT_EQ(ask(name + rest + ".consul", type).answers.size(), 1U) << name << rest;
+    }
+    for (const char* rest : {"dc2.dc", "a.ns", "a.ap", "dc1.peer", "default.sg", "dc1.dc.a"}) {
+      EXPECT_EQ(ask(name + rest + ".consul", type).code, KNOT_RCODE_NXDOMAIN) << name << rest;
+    }
+  }
 }
 
 TEST_F(ConsulAnswers, TakeTheirTtlFromTheBestMatch) {

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Consul's domain at the DNS port, and the registry that this port shares with the Consul port."""
 
+import json
 import socket
+import time
 import unittest
 
 from tests.clients import harness
@@ -149,6 +151,64 @@ class Names(BothPorts):
         self.assertIn(self.resolver.outcome("web.service.consul"), ("NXDOMAIN", []))
 
 
+class WithoutALeader(unittest.TestCase):
+    LIFE_MS = 3000
+
+    def test_only_consuls_names_resolve_also_after_a_restart(self):
+        flags = ["--consul.port", str(harness.free_port()), "--dns.max-stale", "300"]
+        with serving_cluster([flags, [], []]) as (cluster, (resolver, *_)):
+            first, *others = cluster.nodes
+            with first.client() as client:
+                self.register(client)
+            resolver.wait("api.service.consul", "A", ["192.0.2.3"])
+            for node in others:
+                node.kill()
+            expiry = time.monotonic() + self.LIFE_MS / 1000
+            resolver.wait(f"web.{DOMAIN}", "A", "SERVFAIL")
+            while time.monotonic() < expiry + 0.2:
+                self.check_answers(resolver)
+                time.sleep(0.1)
+            first.kill()
+            first.start()
+            resolver.wait("api.service.consul", "A", ["192.0.2.3"])
+            self.check_answers(resolver)
+            cluster.restart_dead()
+            cluster.write("services/new/a", "192.0.2.4:80", seconds=WAIT_SECONDS)
+            for name in ("new.service.consul", f"new.{DOMAIN}"):
+                resolver.wait(name, "A", ["192.0.2.4"])
+
+    def register(self, client):
+        """The heartbeat of the node of `web` runs out during the outage, and so does `api`."""
+        beat = {"id": "serfHealth", "ttl_ms": self.LIFE_MS}
+        node = {"checks": [beat], "consul": {"address": "192.0.2.1", "agent": True}}
+        web = {"host": "192.0.2.1", "port": 80, "consul": {"agent": True, "node_address": True}}
+        life = "PX", self.LIFE_MS
+        client.pipeline(
+            [
+                ("SET", "services/_health/_nodes/n1/serfHealth", "passing", *life),
+                ("SET", "services/_nodes/n1", json.dumps(node)),
+                ("SET", "services/web/a@n1", json.dumps(web)),
+                ("SET", "dns.pg.example/A", "192.0.2.2"),
+                ("HSET", "/services/db", "a", "pg.example:5432"),
+                ("SET", "services/api/a", "192.0.2.3:80", *life),
+            ]
+        )
+
+    def check_answers(self, resolver):
+        for name, kind, wanted in (
+            ("web.service.consul", "A", ["192.0.2.1"]),
+            ("web.service.consul", "AAAA", []),
+            ("api.service.consul", "A", ["192.0.2.3"]),
+            ("db.service.consul", "A", ["pg.example."]),
+            ("none.service.consul", "A", "NXDOMAIN"),
+            ("1.2.0.192.in-addr.arpa", "PTR", ["n1.node.dc1.consul."]),
+            ("9.2.0.192.in-addr.arpa", "PTR", "SERVFAIL"),
+            ("pg.example", "A", "SERVFAIL"),
+            (f"web.{DOMAIN}", "A", "SERVFAIL"),
+        ):
+            self.assertEqual(resolver.outcome(name, kind), wanted, name)
+
+
 class Sizes(BothPorts):
     def test_only_trusted_clients_get_large_datagrams(self):
         self.start("--dns.trusted-networks", "127.0.0.0/24")
@@ -195,7 +255,7 @@ class Sharing(BothPorts):
 
     def test_a_read_that_waits_for_a_leader_holds_up_no_query(self):
         port = harness.free_port()
-        flags = ["--consul.port", str(port), "--dns.serve-stale", "yes"]
+        flags = ["--consul.port", str(port)]
         with serving_cluster([flags, [], []]) as (cluster, (resolver, *_)):
             first, *others = cluster.nodes
             with first.client() as client:
@@ -235,7 +295,7 @@ class Sharing(BothPorts):
     def test_a_permission_that_only_dns_lacks_spares_the_consul_port(self):
         for denial in (["resetkeys", "~services/*", "~consul/*"], ["-pttl"]):
             with self.subTest(denial):
-                self.start()
+                self.start("--dns.user", "default", "--services.user", "default")
                 self.client.call("SET", "services/web/a", "192.0.2.1:80", "EX", 1000)
                 self.expect(f"web.{DOMAIN}", ["192.0.2.1"])
                 self.client.call("ACL", "SETUSER", "default", *denial)

@@ -472,7 +472,7 @@ class Access(unittest.TestCase):
                 resolver.wait("web.internal", "A", "SERVFAIL")
 
     def test_the_default_user_uses_requirepass(self):
-        with serving("--requirepass", "secret") as (_, client, resolver):
+        with serving("--requirepass", "secret", "--dns.user", "default") as (_, client, resolver):
             client.call("AUTH", "secret")
             client.call("SET", f"dns.{ZONE}/A", ONE)
             resolver.wait(ZONE, "A", [ONE])

@@ -239,6 +239,24 @@ TEST_F(Relayed, LimitsReflectionUnlessTheCookieIsValid) {
   EXPECT_EQ(reply.cookie.substr(0, 8), "8 bytes.");
 }
 
+TEST_F(Relayed, BeginsWithAnyRecursorIfAsked) {
+  const std::array<MockRecursor, 2> recursors;
+  options_.recursors = {recursors[0].address(), recursors[1].address()};
+  options_.shuffles_recursors = true;
+  options_.recursor_timeout = 0s;
+  configure();
+  std::set<size_t> asked;
+  for (int round = 0; round < 64 && asked.size() < 2; ++round) {
+    send_all(udp_, query_of("host.example"));
+    size_t first = 0;
+    while (!is_readable(recursors[first].udp, 1)) first = 1 - first;
+    recursors[first].answer();
+    asked.insert(first);
+    EXPECT_EQ(Reply(receive(udp_)).answers, Texts{"9 1.2.3.4"});
+  }
+  EXPECT_EQ(asked.size(), 2U);
+}
+
 TEST_F(Relayed, AsksTheNextRecursorIfOneFails) {
   const MockRecursor first;
   const MockRecursor second;

@@ -203,10 +203,21 @@ class Permissions(Case):
                 lambda: "is not in dns.update_names" in server.log(), "the log", pause=0.01
             )
 
+    def test_queries_and_updates_need_no_user(self):
+        with serving(*FLAGS) as (server, client, self.resolver):
+            client.call("ACL", "SETUSER", "admin", "on", ">secret", "~*", "&*", "+@all")
+            client.call("ACL", "SETUSER", "default", "off", "-@all", "resetkeys")
+            self.update(add("a"))
+            server.restart()
+            self.resolver.wait_ready()
+            self.update(("present", "a"), add("b"))
+            for name in "ab":
+                self.serves(name, "A", [ONE])
+
     def test_a_user_that_lacks_a_permission_writes_nothing(self):
         rules = "-@all +client|consistency +fetch +fetchall +pttl +hpttl +psubscribe resetkeys"
         rules += " %R~services/* ~dns.* ~_dns_updates/* +multi +exec +checkall +set +del +acl"
-        with serving(*FLAGS) as (server, client, self.resolver):
+        with serving(*FLAGS, "--dns.user", "default") as (server, client, self.resolver):
             for lacking in ("-multi", "-exec", "-checkall", "-set"):
                 client.call("ACL", "SETUSER", "default", *rules.split(), lacking)
                 self.update(add("a"), code="SERVFAIL")

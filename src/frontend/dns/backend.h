@@ -14,7 +14,7 @@ namespace kvorum::dns {
 class Backend {
  public:
   virtual ~Backend() = default;
-  // As dns.user. `name` appears in CLIENT LIST.
+  // As dns.user, or as the node itself if that is empty. `name` appears in CLIENT LIST.
   virtual client::LocalAccess own_access(const std::string& name) = 0;
   // At which clients reach this node.
   virtual std::string own_host() const = 0;

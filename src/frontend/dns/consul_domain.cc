@@ -37,6 +37,11 @@ bool set_option(ConsulDnsOptions& options, std::string_view name, const std::str
   if (name == "udp_answer_limit") options.udp_answer_limit = number();
   if (name == "a_record_limit") options.a_record_limit = number();
   if (name == "has_recursors") options.has_recursors = number() != 0;
+  if (name == "soa_refresh") options.soa.refresh_s = number();
+  if (name == "soa_retry") options.soa.retry_s = number();
+  if (name == "soa_expire") options.soa.expire_s = number();
+  if (name == "soa_min_ttl") options.soa.min_ttl_s = number();
+  if (name == "additional_node_meta") options.additional_node_meta = number() != 0;
   if (name.starts_with(kServiceTtlOption)) {
     options.service_ttl[std::string(name.substr(kServiceTtlOption.size()))] =
         std::chrono::seconds(number());
@@ -50,10 +55,11 @@ bool set_option(ConsulDnsOptions& options, std::string_view name, const std::str
 std::string ConsulDnsOptions::encode() const {
   std::string line = fmt::format(
       "domain={}&alt_domain={}&datacenter={}&node_ttl={}&only_passing={:d}&enable_truncate={:d}"
-      "&udp_answer_limit={}&a_record_limit={}&has_recursors={:d}",
+      "&udp_answer_limit={}&a_record_limit={}&has_recursors={:d}"
+      "&soa_refresh={}&soa_retry={}&soa_expire={}&soa_min_ttl={}&additional_node_meta={:d}",
       escaped_option(domain), escaped_option(alt_domain), escaped_option(datacenter),
       node_ttl.count(), only_passing, enable_truncate, udp_answer_limit, a_record_limit,
-      has_recursors);
+      has_recursors, soa.refresh_s, soa.retry_s, soa.expire_s, soa.min_ttl_s, additional_node_meta);
   for (const auto& [service, ttl] : service_ttl) {
     line += fmt::format("&{}{}={}", kServiceTtlOption, escaped_option(service), ttl.count());
   }
@@ -87,7 +93,7 @@ Status ConsulDnsOptions::check() const {
   const auto is_valid = [](std::chrono::seconds ttl) {
     return ttl.count() >= 0 && ttl.count() <= kTtlMax;
   };
-  if (is_valid(node_ttl) &&
+  if (is_valid(node_ttl) && is_valid(std::chrono::seconds(soa.min_ttl_s)) &&
       std::ranges::all_of(service_ttl, [&](const auto& row) { return is_valid(row.second); })) {
     return ok();
   }

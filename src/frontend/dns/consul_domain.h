@@ -20,11 +20,20 @@ struct Record;
 namespace kvorum::dns {
 
 struct ConsulDnsOptions {
+  struct Soa {
+    bool operator==(const Soa&) const = default;
+
+    uint32_t refresh_s = 3600;
+    uint32_t retry_s = 600;
+    uint32_t expire_s = 86'400;
+    uint32_t min_ttl_s = 0;  // also the TTL of the record itself
+  };
+
   // One line of printable ASCII without blanks. It leaves out `own_host`.
   std::string encode() const;
   // Also checks the values. Passes over the options of later versions.
   static Result<ConsulDnsOptions> decode(std::string_view line);
-  // Fails if DNS cannot carry a domain.
+  // Fails if DNS cannot carry a domain or a TTL.
   Status check() const;
   bool operator==(const ConsulDnsOptions&) const = default;
 
@@ -39,6 +48,9 @@ struct ConsulDnsOptions {
   uint32_t udp_answer_limit = 3;
   uint32_t a_record_limit = 0;  // 0: none
   bool has_recursors = false;
+  Soa soa{};
+  // Answers for addresses and SRV have the nodes' TXT records in their additional section.
+  bool additional_node_meta = true;
   // The address of the common node: that of the member which answers.
   std::string own_host = "127.0.0.1";
 };

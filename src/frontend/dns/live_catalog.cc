@@ -160,8 +160,10 @@ void LiveCatalog::abandoned(const client::Error* why) {
   if (leaves_after(*why)) leave(why);
   if (why->message != last_failure_ && why->kind != client::ErrorKind::kLoading) {
     const bool denied = why->lacks_access() || why->kind == client::ErrorKind::kWrongPassword;
+    // A password without a user is that of `default`.
+    const std::string user = settings_.options.user.empty() ? "default" : settings_.options.user;
     const std::string until =
-        denied ? fmt::format("dns.user '{}' may read the keys {}* and {}*", settings_.options.user,
+        denied ? fmt::format("dns.user '{}' may read the keys {}* and {}*", user,
                              settings_.options.record_prefix, settings_.service_prefixes.front())
                : "it can load its records";
     backend_.warn(fmt::format("DNS answers SERVFAIL until {}: {}", until, why->message));

@@ -39,7 +39,7 @@ class Lookup {
   // Call this if the answer is sent.
   void rotate();
 
-  // If set, it may add the records of a CNAME's target instead, and returns whether it has.
+  // If set, it may deal with a CNAME's target instead, and returns whether it has.
   std::function<bool(std::string_view target)> follow_elsewhere;
 
  private:

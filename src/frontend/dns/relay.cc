@@ -100,7 +100,8 @@ Status Relay::Parts::configure(const Options& options) {
   if (Status s = options.consul.check(); !s) return s;
   Result<RateLimit> limit = RateLimit::from(options.rate_limit, options.trusted_networks);
   if (!limit) return tl::unexpected(limit.error());
-  Recursors recursors{{}, options.recursor_timeout};
+  Recursors recursors{{}, options.recursor_timeout, options.shuffles_recursors};
+  if (recursors.timeout.count() <= 0) recursors.timeout = Options().recursor_timeout;
   for (const std::string& text : options.recursors) {
     const auto addresses = resolve_server(text, false);
     if (!addresses) {

@@ -19,12 +19,13 @@ class Relay {
  public:
   struct Options {
     ConsulDnsOptions consul;             // the relay uses only its domains
-    std::vector<std::string> recursors;  // ip, ip:port or host:port, asked in this order
+    std::vector<std::string> recursors;  // ip, ip:port or host:port
     // As dns.rate_limit and dns.trusted_networks.
     uint32_t rate_limit = 1000;
     std::vector<std::string> trusted_networks;
     std::chrono::milliseconds ask_timeout{4000};       // then the query gets SERVFAIL
-    std::chrono::milliseconds recursor_timeout{2000};  // of each
+    std::chrono::milliseconds recursor_timeout{2000};  // of each; 0 means this default
+    bool shuffles_recursors = false;  // for each query; otherwise they are asked in order
   };
 
   // Takes the result of ConsulDomain::answer(), or nothing for SERVFAIL. Call it at most once, on

@@ -66,8 +66,8 @@ bool Responder::respond(const Request& request, const View& view, Monotonic now,
   } else if (view.is_changing) {
     return false;
   } else if (query_.is_transfer() || (query_.type() == KNOT_RRTYPE_SOA && step_for(request))) {
-    code = view.catalog != nullptr ? transfer(request, view.catalog->tree(), out)
-                                   : uint16_t{KNOT_RCODE_SERVFAIL};
+    code = view.catalog != nullptr && !view.is_stale ? transfer(request, view.catalog->tree(), out)
+                                                     : uint16_t{KNOT_RCODE_SERVFAIL};
   } else {
     const Lookup::Outcome outcome = lookup_.answer(view, query_, request.tcp, request.arrived, now);
     if (outcome.uncertain && view.waits_for_checks && request.deferrals < kDeferralsMax)

@@ -19,6 +19,7 @@ Service::Service(net::EventLoop& loop, Backend& backend, Settings settings,
       settings_(std::move(settings)),
       loop_(loop),
       live_(loop_, settings_, backend, shared, [this] { retry_deferred(); }),
+      stale_(loop_, settings_, backend),
       updater_(loop_, settings_, backend, live_),
       steps_(settings_, backend),
       responder_(settings_, &steps_),
@@ -56,7 +57,10 @@ Status Service::listen(const net::Address& address) {
 }
 
 View Service::usable_view(Monotonic now) {
-  return settings_.options.serve_stale || backend_.fresh(now) ? live_.view() : View();
+  View view = live_.view();
+  view.is_stale = !settings_.options.serve_stale && !backend_.fresh(now);
+  if (view.registry == nullptr) view.registry = stale_.get();
+  return view;
 }
 
 void Service::receive(net::DatagramSocket& socket, std::span<const net::Datagram> batch) {
@@ -152,7 +156,10 @@ void Service::report_drops() {
 
 void Service::tick() {
   report_drops();
-  if (settings_.consul_datacenter) responder_.set_own_host(backend_.own_host());
+  if (settings_.consul_datacenter) {
+    responder_.set_own_host(backend_.own_host());
+    stale_.tick(live_.view().registry != nullptr);
+  }
   live_.wake();
   updater_.wake();
   tcp_.close_idle();
@@ -162,7 +169,7 @@ void Service::tick() {
     next_refusal_warning_ = loop_.now() + kRefusalWarningPeriod;
   }
   const View view = usable_view(loop_.now());
-  if (view.catalog == nullptr || view.is_changing) return;
+  if (view.catalog == nullptr || view.is_changing || view.is_stale) return;
   const auto send = [this](const net::SocketAddress& peer, std::string_view bytes) {
     for (net::DatagramSocket& socket : sockets_) {
       if (socket.send_to(peer, bytes)) return;

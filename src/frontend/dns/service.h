@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "frontend/dns/consul/stale_registry.h"
 #include "frontend/dns/live_catalog.h"
 #include "frontend/dns/notifier.h"
 #include "frontend/dns/responder.h"
@@ -56,6 +57,7 @@ class Service {
   SystemClock clock_;
   net::EventLoop& loop_;
   LiveCatalog live_;
+  StaleRegistry stale_;
   Updater updater_;
   SerialSteps steps_;
   Responder responder_;

@@ -15,6 +15,7 @@ struct View {
   const client::Registry* registry = nullptr;
   bool is_changing = false;  // they have a part of a transaction, so queries must wait
   bool waits_for_checks = true;
+  bool is_stale = false;  // the node has had no leader for so long that only Consul's names count
 };
 
 }  // namespace kvorum::dns

@@ -6,6 +6,7 @@
 #include <unordered_set>
 
 #include "base/letter_case.h"
+#include "frontend/dns/consul/tagged_host.h"
 #include "frontend/dns/knot.h"
 #include "frontend/dns/records.h"
 #include "frontend/dns/service_records.h"
@@ -18,7 +19,6 @@ namespace {
 constexpr unsigned kStepsMax = 3;
 constexpr size_t kPlainUdpAnswersMax = 64;
 constexpr size_t kNameServersMax = 3;
-constexpr uint32_t kSoaTimes[] = {3600, 600, 86'400, 0};
 
 uint16_t type_of_address(std::string_view address) {
   return address.size() == sizeof(uint32_t) ? KNOT_RRTYPE_A : KNOT_RRTYPE_AAAA;
@@ -95,7 +95,8 @@ ConsulLookup::Found ConsulLookup::resolve(const Step& step) {
     return Found::kRecords;
   }
   if (!name.datacenter.empty() && !equal_in_any_case(name.datacenter, scope_->options.datacenter)) {
-    return Found::kOtherDatacenter;
+    // The versions of Consul that know the label `dc` give NXDOMAIN.
+    return name.has_dc_label ? Found::kNoName : Found::kOtherDatacenter;
   }
   if (name.kind == kNode) return find_node(step, name.subject);
   if (step.depth == 0) service_ = name.subject;
@@ -131,18 +132,22 @@ ConsulLookup::Found ConsulLookup::find_reverse(const Step& step) {
 }
 
 ConsulLookup::Found ConsulLookup::find_node(const Step& step, std::string_view name) {
+  const bool wants_address = asks_for(step.type, KNOT_RRTYPE_A) || step.type == KNOT_RRTYPE_AAAA;
+  // For other types, Consul does not look for the node.
+  if (!wants_address && step.type != KNOT_RRTYPE_TXT) return Found::kRecords;
   const Node* node = scope_->registry.node_in_any_case(name);
   if (node == nullptr || !sees(*node)) return Found::kNoName;
-  const bool wants_address = asks_for(step.type, KNOT_RRTYPE_A) || step.type == KNOT_RRTYPE_AAAA;
-  if (const std::string address = address_bytes(host_of(*node)); !address.empty()) {
+  const std::string_view host = host_for(step, *node);
+  if (const std::string address = address_bytes(host); !address.empty()) {
     add_address(step, node_ttl(), address);
   } else if (wants_address) {
-    add_alias(step, node_ttl(), plain_name(host_of(*node)));
+    add_alias(step, node_ttl(), plain_name(host));
   }
   if (step.depth > 0) return Found::kRecords;
   if (asks_for(step.type, KNOT_RRTYPE_TXT)) {
     add_meta(step, *node, node_ttl());
-  } else if (wants_address && sections_.count(Sections::kAnswer) > 0 && open_alias_.empty()) {
+  } else if (scope_->options.additional_node_meta && sections_.count(Sections::kAnswer) > 0 &&
+             open_alias_.empty()) {
     add_meta({step.name, step.type, Sections::kAdditional}, *node, node_ttl());
   }
   return Found::kRecords;
@@ -168,7 +173,7 @@ ConsulLookup::Found ConsulLookup::find_addresses(const Step& step, const ConsulN
   std::unordered_set<std::string> added;
   std::string alias;
   const bool exists = visit_served(name, [&](const client::Record& instance) {
-    const std::string_view host = host_of(instance);
+    const std::string_view host = host_for(step, instance).text;
     const std::string address = address_bytes(host);
     if (address.empty() && alias.empty()) alias = plain_name(host);
     if (address.empty() || !asks_for(step.type, type_of_address(address))) return true;
@@ -188,8 +193,9 @@ ConsulLookup::Found ConsulLookup::find_ports(const Step& step, const ConsulName&
   std::set<std::string_view> described;
   const bool exists = visit_served(name, [&](const client::Record& instance) {
     if (instance.port == 0 && !instance.is_registered) return true;
-    const std::string address = address_bytes(host_of(instance));
-    const std::string target = target_of(instance, address);
+    const Host host = host_for(step, instance);
+    const std::string address = address_bytes(host.text);
+    const std::string target = target_of(instance, host, address);
     const std::string place = wire_u16(instance.port) + target;
     if (target.empty() || !ports.insert(place).second) return true;
     const ResolverHints hints = ResolverHints::for_instance(
@@ -213,7 +219,7 @@ ConsulLookup::Found ConsulLookup::find_ports(const Step& step, const ConsulName&
     return true;
   });
   for (const std::string& host : hosts) resolve({host, KNOT_RRTYPE_ANY, Sections::kAdditional, 1});
-  if (is_cut_) described.clear();
+  if (is_cut_ || !scope_->options.additional_node_meta) described.clear();
   for (const std::string_view each : described) {
     const Node& node = *scope_->registry.node(each);
     if (node.record == nullptr || node.record->meta.empty()) continue;
@@ -223,13 +229,13 @@ ConsulLookup::Found ConsulLookup::find_ports(const Step& step, const ConsulName&
   return exists ? Found::kRecords : Found::kNoName;
 }
 
-std::string ConsulLookup::target_of(const client::Record& instance,
+std::string ConsulLookup::target_of(const client::Record& instance, const Host& host,
                                     std::string_view address) const {
-  if (address.empty()) return plain_name(host_of(instance));
-  if (instance.has_node_address) {
+  if (address.empty()) return plain_name(host.text);
+  if (host.is_of_node) {
     // Another node may have the same name in another letter case.
     const Node* node = scope_->registry.node_in_any_case(lower_case(instance.node));
-    if (node != nullptr && host_of(*node) == host_of(instance)) {
+    if (node != nullptr && host_of(*node) == host.text) {
       std::string name = name_under("node", instance.node);
       if (!name.empty()) return name;
     }
@@ -272,8 +278,11 @@ void ConsulLookup::add_meta(const Step& step, const Node& node, uint32_t ttl) {
 void ConsulLookup::add_soa(Section section) {
   std::string data = plain_name("ns", domain_) + plain_name("hostmaster", domain_);
   data += wire_u32(static_cast<uint32_t>(clock_.wall_ms() / 1000));
-  for (const uint32_t seconds : kSoaTimes) data += wire_u32(seconds);
-  add({domain_, KNOT_RRTYPE_SOA, section}, KNOT_RRTYPE_SOA, 0, data);
+  const ConsulDnsOptions::Soa& soa = scope_->options.soa;
+  for (const uint32_t seconds : {soa.refresh_s, soa.retry_s, soa.expire_s, soa.min_ttl_s}) {
+    data += wire_u32(seconds);
+  }
+  add({domain_, KNOT_RRTYPE_SOA, section}, KNOT_RRTYPE_SOA, soa.min_ttl_s, data);
 }
 
 void ConsulLookup::add_servers(Section section) {
@@ -300,9 +309,25 @@ std::string_view ConsulLookup::host_of(const Node& node) const {
   return node.address().empty() ? scope_->options.own_host : node.address();
 }
 
-std::string_view ConsulLookup::host_of(const client::Record& instance) const {
-  return instance.address.empty() ? host_of(*scope_->registry.node(instance.node))
-                                  : instance.address;
+std::string_view ConsulLookup::host_for(const Step& step, const Node& node) const {
+  const std::string_view tagged = node.record ? tagged_host(*node.record, step.type) : "";
+  return tagged.empty() || tagged == host_of(node) || !scope_->may_see(*node.record) ? host_of(node)
+                                                                                     : tagged;
+}
+
+ConsulLookup::Host ConsulLookup::host_for(const Step& step, const client::Record& instance) const {
+  const std::string_view tagged = tagged_host(instance, step.type);
+  if (!tagged.empty()) return {tagged, false};
+  const std::string_view own = instance.address;
+  // A CNAME to the name itself would be a loop.
+  const bool is_loop = instance.is_registered &&
+                       instance.address_kind == client::Endpoint::Kind::kName &&
+                       lower_case(plain_name(own)) == step.name;
+  if (!own.empty() && !instance.has_node_address && !is_loop) return {own, false};
+  const Node& node = *scope_->registry.node(instance.node);
+  const std::string_view host = host_for(step, node);
+  if (host != host_of(node)) return {host, false};
+  return {own.empty() || is_loop ? host : own, instance.has_node_address || is_loop};
 }
 
 // A name without a datacenter means the same.

@@ -52,6 +52,11 @@ class ConsulLookup {
     unsigned depth = 0;
   };
 
+  struct Host {
+    std::string_view text;
+    bool is_of_node;  // the address with which the instance's node is registered
+  };
+
   Found resolve(const Step& step);
   Found find_reverse(const Step& step);
   Found find_node(const Step& step, std::string_view name);
@@ -59,8 +64,9 @@ class ConsulLookup {
   Found find_ports(const Step& step, const ConsulName& name);
   // Visits the instances that are served. False if there are none.
   bool visit_served(const ConsulName& name, Shuffler::Visit visit);
-  // Empty if DNS cannot carry the instance's host.
-  std::string target_of(const client::Record& instance, std::string_view address) const;
+  // Empty if DNS cannot carry the host. `address` has its bytes, unless it is a host name.
+  std::string target_of(const client::Record& instance, const Host& host,
+                        std::string_view address) const;
 
   bool add(const Step& step, uint16_t type, uint32_t ttl, std::string_view data);
   // True if the address is not of the type that is asked for, too.
@@ -72,7 +78,9 @@ class ConsulLookup {
 
   bool sees(const Node& node) const;
   std::string_view host_of(const Node& node) const;
-  std::string_view host_of(const client::Record& instance) const;
+  // These two prefer the tagged addresses for the step's type.
+  std::string_view host_for(const Step& step, const Node& node) const;
+  Host host_for(const Step& step, const client::Record& instance) const;
   // <text>.<kind>.<datacenter>.<domain>, or nothing.
   std::string name_under(std::string_view kind, std::string_view text) const;
   uint32_t ttl_of(std::string_view service) const;

@@ -64,6 +64,23 @@ void read_service(std::span<const std::string_view> labels, ConsulName& name) {
   }
 }
 
+// False if the labels name a peer, a sameness group, or another namespace or partition.
+bool read_locality(std::span<const std::string_view> labels, ConsulName& name) {
+  if (labels.size() == 1) {
+    name.datacenter = labels.front();
+    return true;
+  }
+  for (; labels.size() >= 2; labels = labels.subspan(2)) {
+    if (labels[1] == "dc") {
+      name.datacenter = labels[0];
+      name.has_dc_label = true;
+    } else if (labels[0] != "default" || (labels[1] != "ns" && labels[1] != "ap")) {
+      return false;
+    }
+  }
+  return labels.empty();
+}
+
 }  // namespace
 
 ConsulDomains::ConsulDomains(const ConsulDnsOptions& options)
@@ -87,12 +104,12 @@ ConsulName ConsulName::parse(std::string_view name, std::string_view domain, uin
            (type == KNOT_RRTYPE_SRV && label.starts_with('_'));
   });
   const auto behind = static_cast<size_t>(found - labels.rbegin());
-  if (found == labels.rend() || behind > 1) return {};
+  if (found == labels.rend()) return {};
   const bool is_implied = found->starts_with('_');
   const auto before = labels.first(labels.size() - behind - (is_implied ? 0 : 1));
   if (before.empty()) return {};
   ConsulName parsed;
-  if (behind == 1) parsed.datacenter = labels.back();
+  if (*found != "addr" && !read_locality(labels.last(behind), parsed)) return {};
   if (is_implied || *found == "service") {
     read_service(before, parsed);
   } else if (*found == "node") {

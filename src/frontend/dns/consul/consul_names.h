@@ -1,8 +1,8 @@
 // The names in Consul's DNS. Any thread.
 //
 //   name = {tag "."} service ".service" rest | "_" service "._" (tag | "tcp") [".service"] rest
-//        | node ".node" rest | hex address ".addr" rest
-//   rest = ["." datacenter] "." domain
+//        | node ".node" rest | hex address ".addr" {"." label} "." domain
+//   rest = ("." datacenter | {".default.ns" | ".default.ap" | "." datacenter ".dc"}) "." domain
 #pragma once
 
 #include <cstdint>
@@ -33,6 +33,7 @@ struct ConsulName {
   std::string subject;  // a service, a node, or the bytes of an address
   std::string tag;
   std::string_view datacenter;
+  bool has_dc_label = false;
 };
 
 // The labels of `text`, in its letter case, followed by `rest`. Empty unless they are plain labels

@@ -21,17 +21,23 @@ Lookup::Outcome JointLookup::answer(const View& view, const Query& query, bool t
   lookup_.begin(view.catalog, arrived, now);
   if (is_consuls(query.name())) return lookup_.finish(find_in_domain());
   const bool is_reverse = settings_.consul_datacenter && is_reverse_name(query.name());
-  return lookup_.finish(is_reverse && view.registry != nullptr ? find_reverse() : ask_catalog());
+  if (is_reverse && view.registry != nullptr) return lookup_.finish(find_reverse());
+  return lookup_.finish(view.is_stale ? uint16_t{KNOT_RCODE_SERVFAIL} : ask_catalog());
 }
 
 uint16_t JointLookup::find_in_domain() {
   using enum ConsulLookup::Found;
-  if (prefers_catalog()) return ask_catalog();
+  if (prefers_catalog()) return view_.is_stale ? uint16_t{KNOT_RCODE_SERVFAIL} : ask_catalog();
   if (view_.registry == nullptr) return find_while_loading();
   const ConsulLookup::Found found = ask_consul(query_->name());
   if (found == kRecords) return write_consuls_answer();
   if (view_.catalog == nullptr) {
-    return settings_.is_in_consuls_domain ? uint16_t{KNOT_RCODE_SERVFAIL} : consul_.write(message_);
+    // Programs ask for both types of address, and give up if one of the queries fails.
+    const uint16_t type = query_->type();
+    const bool lacks_family =
+        found == kNoData && (type == KNOT_RRTYPE_A || type == KNOT_RRTYPE_AAAA);
+    if (settings_.is_in_consuls_domain && !lacks_family) return KNOT_RCODE_SERVFAIL;
+    return consul_.write(message_);
   }
   // A registry of its own lacks what the catalog lacks.
   const std::string service = plain_name(consul_.service(), settings_.domain);
@@ -58,14 +64,19 @@ uint16_t JointLookup::find_while_loading() {
 
 // Stored records and zones come first, and so do the names of instances in other domains.
 uint16_t JointLookup::find_reverse() {
+  const std::string_view name = query_->name();
+  const NameNode* closest = view_.catalog ? &view_.catalog->tree().closest(name) : nullptr;
+  const bool is_stored = closest != nullptr && (closest->apex() != nullptr ||
+                                                (closest->name == name && !closest->sets.empty()));
+  if (view_.is_stale) {
+    const bool is_known = !is_stored && ask_consul(name) == ConsulLookup::Found::kRecords;
+    return is_known ? consul_.write(message_) : uint16_t{KNOT_RCODE_SERVFAIL};
+  }
   if (view_.catalog == nullptr) return KNOT_RCODE_SERVFAIL;
-  const NameNode& closest = view_.catalog->tree().closest(query_->name());
-  const bool is_stored =
-      closest.apex() != nullptr || (closest.name == query_->name() && !closest.sets.empty());
   if (is_stored || !settings_.is_in_consuls_domain) {
     if (const uint16_t code = ask_catalog(); code != KNOT_RCODE_REFUSED) return code;
   }
-  const bool is_known = ask_consul(query_->name()) == ConsulLookup::Found::kRecords;
+  const bool is_known = ask_consul(name) == ConsulLookup::Found::kRecords;
   return is_known ? consul_.write(message_) : ask_catalog();
 }
 
@@ -107,7 +118,8 @@ uint16_t JointLookup::write_consuls_answer() {
 
 bool JointLookup::follow_into_domain(std::string_view target) {
   const uint16_t type = query_->type();
-  if (!is_consuls(target) || view_.registry == nullptr || message_.full()) return false;
+  if (!is_consuls(target)) return view_.is_stale;
+  if (view_.registry == nullptr || message_.full()) return false;
   if (type == KNOT_RRTYPE_SOA || type == KNOT_RRTYPE_NS) return false;
   if (ask_consul(target) == ConsulLookup::Found::kRecords) {
     consul_.write(message_);

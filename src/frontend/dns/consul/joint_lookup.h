@@ -31,7 +31,8 @@ class JointLookup {
   ConsulLookup::Found ask_consul(std::string_view name);
   uint16_t ask_catalog();
   uint16_t write_consuls_answer();
-  // Returns whether it has added the records of a CNAME's target.
+  // Returns whether the answer is complete: it has added the records of a CNAME's target, or the
+  // target is in a zone that is too stale.
   bool follow_into_domain(std::string_view target);
 
   const Settings& settings_;

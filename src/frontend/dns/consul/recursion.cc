@@ -3,6 +3,8 @@
 #include <sys/random.h>
 #include <sys/socket.h>
 
+#include <algorithm>
+#include <random>
 #include <utility>
 
 #include "base/check.h"
@@ -38,6 +40,10 @@ Recursion::Recursion(net::EventLoop& loop, std::shared_ptr<const Recursors> recu
       done_(std::move(done)),
       timer_(loop, [this] { ask_next(); }),
       connector_(loop) {
+  for (const net::SocketAddress& each : recursors_->addresses) left_.push_back(&each);
+  std::ranges::reverse(left_);
+  if (recursors_->is_shuffled)
+    std::ranges::shuffle(left_, std::minstd_rand(std::random_device()()));
   timer_.once({});
 }
 
@@ -57,8 +63,9 @@ void Recursion::hang_up() {
 
 void Recursion::ask_next() {
   hang_up();
-  while (!reply_ && next_ < recursors_->addresses.size()) {
-    const net::SocketAddress& recursor = recursors_->addresses[next_++];
+  while (!reply_ && !left_.empty()) {
+    const net::SocketAddress& recursor = *left_.back();
+    left_.pop_back();
     CHECK(getentropy(query_.data(), kIdBytes) == 0);
     timer_.once(recursors_->timeout);
     if (tcp_) return connect(recursor);

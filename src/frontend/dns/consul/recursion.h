@@ -17,6 +17,7 @@ namespace kvorum::dns {
 struct Recursors {
   std::vector<net::SocketAddress> addresses;
   std::chrono::milliseconds timeout{0};  // of each
+  bool is_shuffled = false;
 };
 
 class Recursion final : private net::ConnectionHandler {
@@ -46,7 +47,7 @@ class Recursion final : private net::ConnectionHandler {
   const size_t question_bytes_;
   const bool tcp_;
   Done done_;
-  size_t next_ = 0;
+  std::vector<const net::SocketAddress*> left_;  // the last is asked next
   std::optional<std::string> reply_;
   net::Timer timer_;
   net::Connector connector_;
