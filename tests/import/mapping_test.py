@@ -152,6 +152,22 @@ class Mapping(unittest.TestCase):
         self.expect_mapped({5: (self.redis, 5)})
         self.ends(self.start(url=plain), 1, "database 5 has the key a", "--map 5:", "--merge")
 
+    def test_an_unfinished_rdb_import_keeps_its_databases_and_gains_none(self):
+        run(self.redis, "SELECT 4", "DEBUG POPULATE 300000", "SELECT 5", "SET a 1")
+        importer = self.start(url=self.saved())
+        importer.wait_until(lambda: call_in(self.node, 4, "DBSIZE") > 1, "it copies")
+        importer.kill()
+        self.assertEqual(call_in(self.node, 5, "EXISTS", "a"), 0, "it was killed too late")
+        self.ends(self.start("--map", "5:5", "--once"), 1, "is unfinished in database 5")
+        run(self.redis, "SELECT 1", "SET app old")
+        self.ends(self.start(url=self.saved()), 1, "start again")
+        self.assertEqual(call_in(self.node, 1, "GET", "app"), b"1")
+
+    def test_a_repair_without_its_map_empties_no_other_database(self):
+        run(self.redis, "SET moved 1")
+        self.ends(self.start("--repair"), 1, "database 1 has the key app", "Repeat the --map")
+        self.assertEqual(contents(self.node), self.served)
+
     def test_an_append_only_file(self):
         text = "SET gone 1; flushall; SET a 1; SELECT 1; SET b 1; SELECT 0; SET c 1; move c 1"
         importer = self.start("--map", "0:3", url=self.commands(text))

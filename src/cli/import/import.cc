@@ -178,6 +178,10 @@ Status check_no_whole_import(Target& target) {
 }
 
 std::string remedies_for(const ImportOptions& options, const Claim& claim, bool has_databases) {
+  if (claim.repairs) {
+    return "The source has no keys in that database. Repeat the --map of the import, or empty the "
+           "database with FLUSHDB";
+  }
   std::string remedies = "Choose another --db, or add --replace to delete its keys";
   if (has_databases && claim.map.is_whole()) {
     const std::set<uint64_t>& used = claim.footprint.databases;
@@ -200,6 +204,9 @@ Result<Claim> claim_for(Source& source, const ImportOptions& options) {
     if (!footprint) return tl::unexpected(footprint.error());
     claim.footprint = std::move(*footprint);
     claim.map = options.file.map;
+    claim.repairs = options.repair;
+    // It must not resume the import of an RDB file with its name, which has checked less.
+    if (!options.source.is_url() && !claim.footprint.is_final) claim.source += " (append-only)";
     if (!claim.map.is_whole()) claim.source += std::string(kMapMark) + claim.map.text();
   }
   claim.remedies = remedies_for(options, claim, source.has_databases());

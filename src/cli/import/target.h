@@ -22,7 +22,7 @@
 namespace kvorum::import {
 
 // Until the import is finished, each database of its map has this key, which keeps other imports
-// out. An import of the whole source has it only in database 0.
+// out. An import of the whole source has it in database 0, and in those of a final Footprint.
 inline constexpr std::string_view kStateKey = "__kvorum_import__";
 
 // A source should write when it has collected this much.
@@ -50,6 +50,7 @@ struct Claim {
   std::string source;  // identifies the import, so it includes the map
   DatabaseMap map{};
   ExistingData existing = ExistingData::kRefuse;
+  bool repairs = false;
   Footprint footprint{};
   std::string remedies{};  // for a target that is not empty
 };

@@ -1,7 +1,7 @@
 // How a Target is claimed: which data and which unfinished imports stand in the way.
 //
 //   state  = owner "-" sequence "\n" source "\n" position
-//   source = location [" --map " map]
+//   source = location [" (append-only)"] [" --map " map]
 #include <algorithm>
 #include <utility>
 
@@ -28,7 +28,12 @@ UnfinishedImport import_in(std::string_view state) {
 
 Status Target::claim(Claim claim) {
   claim_ = std::move(claim);
-  const std::set<uint64_t> mapped = map().targets();
+  std::set<uint64_t> mapped = map().targets();
+  // Such an import lets the other databases serve, so it must hold on to its own.
+  if (map().is_whole() && claim_.footprint.is_final) {
+    mapped = claim_.footprint.databases;
+    mapped.insert(db_);
+  }
   if (!mapped.empty()) homes_.assign(mapped.begin(), mapped.end());
   // Without permission for CONFIG, the default limit is assumed.
   const auto limit = read({{"CONFIG", "GET", "proto-max-bulk-len"}});
@@ -110,7 +115,9 @@ Status Target::check_existing_data() {
     const auto other = unfinished_in(db);
     if (!other) return tl::unexpected(other.error());
     if (!other->source.empty()) return refuse_for(*other, db);
-    if (Status empty = refuses ? check_empty(db) : ok(); !empty) return empty;
+    // A repair without its map would empty the databases of other applications.
+    const bool is_foreign = claim_.repairs && map().is_whole() && !footprint.databases.contains(db);
+    if (Status empty = refuses || is_foreign ? check_empty(db) : ok(); !empty) return empty;
   }
   if (!refuses || !map().is_whole() || !footprint.has_functions) return ok();
   const auto listed = read({{"FUNCTION", "LIST"}});

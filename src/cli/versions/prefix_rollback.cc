@@ -104,10 +104,14 @@ Status print_plan(const RollbackPlan& plan, const PrefixRollback& rollback) {
   if (!plan.advice.empty()) report(plan.advice);
   if (plan.keys == 0 && rollback.prefix.ends_with('*'))
     report("a prefix is no pattern: leave out the *");
-  return print_line(fmt::format(
-      "{} {} {}{} {} {} to {}", rollback.dry_run ? "would restore" : "restored", plan.keys,
-      rollback.only_missing ? "missing " : "", plan.keys == 1 ? "key" : "keys",
-      rollback.only_key ? "named" : "under", printable(rollback.prefix), rollback.moment));
+  const std::string place =
+      rollback.prefix.empty() && !rollback.only_key
+          ? fmt::format("of database {}", rollback.database)
+          : (rollback.only_key ? "named " : "under ") + printable(rollback.prefix);
+  return print_line(fmt::format("{} {} {}{} {} to {}",
+                                rollback.dry_run ? "would restore" : "restored", plan.keys,
+                                rollback.only_missing ? "missing " : "",
+                                plan.keys == 1 ? "key" : "keys", place, rollback.moment));
 }
 
 // `replies` are those of EXEC.
