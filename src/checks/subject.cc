@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "base/sip_hash.h"
+
 namespace kvorum::checks {
 
 using client::Change;
@@ -83,10 +85,12 @@ void Subject::define_checks(uint64_t revision) {
 }
 
 void Subject::define(Leaf& leaf, Check check, size_t holder, uint64_t revision) {
-  if (leaf.check && leaf.check->kind != check.kind) undefine(leaf, revision);
+  // Another probe replaces the state at once, so until then the state stays, as in Consul.
+  if (leaf.check && leaf.check->kind != check.kind && !check.is_probe()) undefine(leaf, revision);
   if (!leaf.is_critical()) leaf.since = context_.clock().monotonic();
   if (!leaf.check) leaf.check = Definition{check.kind, check.initial, holder, revision};
   Definition& own = *leaf.check;
+  own.kind = check.kind;
   own.if_missing = CheckState::of(check, std::nullopt).health;
   own.holder = holder;
   const bool is_judged = context_.judges(*holders_[holder]);
@@ -98,6 +102,7 @@ void Subject::define(Leaf& leaf, Check check, size_t holder, uint64_t revision) 
   if (own.probe && own.probe->check == check && own.probe->endpoint == endpoint) return;
   if (own.probe) context_.unschedule(*own.probe);
   own.probe = std::make_unique<Probe>(Probe{std::move(check), endpoint, 0, !context_.is_loading()});
+  own.probe->written_at = context_.clock().monotonic();
   own.probe->doubts_state = context_.is_loading() && context_.doubts_loaded_states();
   leaf.since = context_.clock().monotonic();
 }
@@ -124,8 +129,13 @@ void Subject::change_state(std::string_view id, const Change& change) {
   const bool has_output = exists && !stored.output.empty() && !stored.awaits_verdict();
   leaf.state.reset();
   if (exists) {
-    leaf.state = State{stored.health, has_output, stored.output == client::kAwaitsResult,
-                       false,         false,      change.revision};
+    leaf.state = State{stored.health,
+                       has_output,
+                       stored.output == client::kAwaitsResult,
+                       false,
+                       false,
+                       change.revision,
+                       sip_hash({}, stored.output)};
   }
   if (!was_critical) leaf.since = context_.clock().monotonic();
   if (id == client::kLastFailureLeaf && change.value == wanted_failure_) wanted_failure_.clear();
@@ -176,9 +186,17 @@ void Subject::count(Probe& probe, const CheckState& result) {
   if (!verdict && leaf.has_state() && leaf.state->awaits_result) {
     probe.wanted = CheckState{Health::kCritical, client::kAwaitsPasses}.text();
   }
-  if (!verdict || (*verdict == leaf.health() && !is_first)) return;
+  if (!verdict) return;
+  const Monotonic now = context_.clock().monotonic();
+  const bool is_change = *verdict != leaf.health() || is_first;
+  if (!is_change &&
+      (*verdict != result.health || sip_hash({}, result.output) == leaf.state->output_hash ||
+       now - probe.written_at < context_.output_period(*verdict))) {
+    return;
+  }
   probe.wanted = CheckState{*verdict, result.output}.text();
-  if (*verdict == Health::kCritical) note_failure(result.output);
+  probe.written_at = now;
+  if (*verdict == Health::kCritical && is_change) note_failure(result.output);
 }
 
 bool Subject::has_probes() const {

@@ -17,6 +17,8 @@
 namespace kvorum::checks {
 
 inline constexpr Monotonic kNever = Monotonic::max();
+// While a probe is not passing, a new output reaches the cluster within this time.
+inline constexpr Monotonic kFailingOutputPeriod = std::chrono::seconds(30);
 
 // An HTTP or TCP check.
 struct Probe {
@@ -29,6 +31,7 @@ struct Probe {
   uint64_t passes = 0;
   uint64_t failures = 0;
   std::string wanted{};  // the state to write
+  Monotonic written_at{0};
 };
 
 class Subject {
@@ -44,6 +47,8 @@ class Subject {
     virtual bool judges(const client::Record& record) const = 0;
     // Whether it notes failures, and removes the states of former checks.
     virtual bool keeps_tidy() const = 0;
+    // How long a state with this health stays as it is, if only its output changes.
+    virtual Monotonic output_period(client::Health health) const = 0;
     // Sets the id to 0.
     virtual void unschedule(Probe& probe) = 0;
   };
@@ -89,6 +94,7 @@ class Subject {
     bool is_stale = false;     // it is about an earlier instance or check
     bool was_offered = false;  // for removal, which the store declines if the instance exists
     uint64_t revision = 0;
+    uint64_t output_hash = 0;
   };
 
   struct Leaf {

@@ -39,6 +39,12 @@ bool Subjects::judges(const Record& record) const {
                         : !record.is_of_agent;
 }
 
+// Healthy instances cause no writes, whatever their pages say.
+Monotonic Subjects::output_period(client::Health health) const {
+  if (duty_.has_local_keys) return Monotonic(0);
+  return health == client::Health::kPassing ? kNever : kFailingOutputPeriod;
+}
+
 bool Subjects::has_judged_checks(const Record& record) const {
   return judges(record) && std::ranges::any_of(record.checks, [this](const auto& check) {
            return check.is_probe ? probes_ != nullptr : check.deregisters;

@@ -30,6 +30,8 @@ struct Duty {
   std::string fence_token{};              // of the leader
   // No other checker has been at work since this process began.
   bool follows_restart = false;
+  // Its keys are only in memory, so writing each new output costs nothing.
+  bool has_local_keys = false;
 };
 
 class Subjects final : private client::Registry::Observer, private Subject::Context {
@@ -69,6 +71,7 @@ class Subjects final : private client::Registry::Observer, private Subject::Cont
   bool doubts_loaded_states() const override { return duty_.follows_restart; }
   bool judges(const client::Record& record) const override;
   bool keeps_tidy() const override { return !duty_.agent_of; }
+  Monotonic output_period(client::Health health) const override;
   void unschedule(Probe& probe) override;
 
   bool is_fenced() const { return !duty_.fence_token.empty(); }
