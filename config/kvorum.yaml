@@ -277,7 +277,7 @@ dns:
   # if your programs mean something else by these fields.
   #instance_details: true
 
-  # Milliseconds without a leader after which the node answers SERVFAIL.
+  # Milliseconds without a leader after which the node answers SERVFAIL, except for Consul's names.
   #max_stale: 10000
 
   # Whether to keep answering from old data after dns.max_stale has passed.
@@ -295,8 +295,8 @@ dns:
   # empty, zone transfers are refused.
   #secondaries: []
 
-  # User as which the DNS server reads and updates its keys.
-  #user: "default"
+  # Restricts the DNS server to the permissions of this user. If empty, it needs no user.
+  #user: ""
 
   # Password of dns.user. If empty, the default user logs in with server.requirepass.
   #password: ""
@@ -339,8 +339,9 @@ services:
   # authorities.
   #check_ca_file: ""
 
-  # Health checks and the Consul port log in as this user to maintain the registry.
-  #user: "default"
+  # Restricts health checks and the Consul port to the permissions of this user when they maintain
+  # the registry. If empty, they need no user.
+  #user: ""
 
   # Password of services.user. If empty, the default user logs in with server.requirepass.
   #password: ""

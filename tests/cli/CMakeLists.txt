@@ -1,4 +1,4 @@
-kvorum_test(agent_files_test SOURCES agent_files_test.cc DEPENDS kvorum_agent_files kvorum_consul)
+kvorum_test(agent_files_test SOURCES agent_files_test.cc agent_members_test.cc DEPENDS kvorum_agent)
 if(NOT TARGET kvorum)
   return()
 endif()

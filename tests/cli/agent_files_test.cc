@@ -115,18 +115,24 @@ TEST(AddressTemplate, SaysWhatItCannotDo) {
   }
 }
 
+Result<AgentFiles> load_paths(std::vector<std::string> paths) {
+  CommandLine line;
+  line.paths = std::move(paths);
+  return load_agent_files(line);
+}
+
 class AgentFolder : public testing::Test {
  protected:
   AgentFiles load(const std::string& hcl) {
     folder.write("a.hcl", hcl);
-    const Result<AgentFiles> files = load_agent_files({path});
+    const Result<AgentFiles> files = load_paths({path});
     EXPECT_TRUE(files) << files.error().message;
     return files.value_or(AgentFiles{});
   }
 
   std::string refusal(const std::string& hcl) {
     folder.write("a.hcl", hcl);
-    const Result<AgentFiles> files = load_agent_files({path});
+    const Result<AgentFiles> files = load_paths({path});
     return files ? "accepted" : files.error().message.substr(path.size());
   }
 
@@ -150,16 +156,65 @@ TEST_F(AgentFolder, LaterFilesReplaceValuesAndAddToListsAndMaps) {
   std::filesystem::create_directory(path + "/inner.json");
   const std::string first =
       folder.write("inner.json/a.json", R"({"node_name":"c", "data_dir":"/d"})");
-  const AgentFiles files = load_agent_files({first, path}).value();
+  const AgentFiles files = load_paths({first, path}).value();
   EXPECT_EQ(files.node_name + files.datacenter + files.data_dir, "bdc2/d");
   EXPECT_THAT(files.join_hosts, ElementsAre("a", "::1", "b"));
   EXPECT_THAT(files.node_meta, ElementsAre(Pair("x", "1"), Pair("y", "2")));
-  EXPECT_THAT(texts(files.http_addresses), ElementsAre("127.0.0.1:1"));
-  EXPECT_THAT(texts(files.dns_addresses), ElementsAre("127.0.0.1:3"));
+  EXPECT_THAT(texts(files.http_listeners.addresses), ElementsAre("127.0.0.1:1"));
+  EXPECT_THAT(texts(files.dns_listeners.addresses), ElementsAre("127.0.0.1:3"));
   EXPECT_THAT(files.warnings, IsEmpty());
-  EXPECT_EQ(load_agent_files({path, first})->node_name, "c");
-  EXPECT_THAT(load_agent_files({path + "/none"}).error().message, HasSubstr("none: No such file"));
-  EXPECT_THAT(load_agent_files({path + "/z.json.bak"}).error().message, HasSubstr(".json or .hcl"));
+  EXPECT_EQ(load_paths({path, first})->node_name, "c");
+  EXPECT_THAT(load_paths({path + "/none"}).error().message, HasSubstr("none: No such file"));
+  EXPECT_THAT(load_paths({path + "/z.json.bak"}).error().message, HasSubstr(".json or .hcl"));
+}
+
+TEST_F(AgentFolder, ConsulsFlagsComeBetweenTheFilesAndHclAndLeaveTheOthers) {
+  const std::string base = folder.write("base.conf", R"(node_name = "a" datacenter = "b"
+      enable_local_script_checks = true recursors = ["192.0.2.1"] ports { dns = 1 })");
+  std::vector<std::string> arguments{"-node=c",
+                                     "--nodes",
+                                     "x:1",
+                                     "-config-file",
+                                     base,
+                                     "--config-format=hcl",
+                                     "-hcl",
+                                     R"(datacenter = "e")",
+                                     "-datacenter=d",
+                                     "-enable-local-script-checks=false",
+                                     "--recursor",
+                                     "192.0.2.2",
+                                     "-dns-port",
+                                     "-1",
+                                     "-node-meta",
+                                     "k:v:w",
+                                     "--data-dir",
+                                     "own",
+                                     "-ui",
+                                     "-encrypt",
+                                     "secret",
+                                     "-h"};
+  const AgentFiles files =
+      load_agent_files(CommandLine::take_from(arguments, "data-dir").value()).value();
+  EXPECT_THAT(arguments, ElementsAre("--nodes", "x:1", "--data-dir", "own", "-h"));
+  EXPECT_EQ(files.node_name + files.datacenter, "ce");
+  EXPECT_FALSE(files.enables_scripts);
+  EXPECT_THAT(files.dns.recursors, ElementsAre("192.0.2.1:53", "192.0.2.2:53"));
+  EXPECT_THAT(files.dns_listeners.addresses, IsEmpty());
+  EXPECT_THAT(files.node_meta, ElementsAre(Pair("k", "v:w")));
+  EXPECT_THAT(files.warnings, ElementsAre(StartsWith("the command line: -ui is ignored"),
+                                          StartsWith("the command line: -encrypt is ignored")));
+  for (const auto& [word, error] : Rows{{"-node", "-node: its value is missing"},
+                                        {"-server=maybe", "-server: write true or false"},
+                                        {"-http-port=x", "-http-port: write a whole number"}}) {
+    arguments = {word};
+    EXPECT_EQ(CommandLine::take_from(arguments, "").error().message, error);
+  }
+}
+
+TEST_F(AgentFolder, AnEmptyValueCountsAsGiven) {
+  EXPECT_EQ(load(R"(acl_token = "old" acl { tokens { default = "" } })").tokens.default_token, "");
+  EXPECT_FALSE(load("verify_outgoing = true tls defaults { verify_outgoing = false }")
+                   .requires_tls_to_servers);
 }
 
 TEST_F(AgentFolder, GivesTheAddresses) {
@@ -168,11 +223,11 @@ TEST_F(AgentFolder, GivesTheAddresses) {
       client_addr = "{{ GetAllInterfaces | include `address` `^127.0.0.1/` | attr `address` }} ::1"
       addresses { http = "unix:///run/a.sock [::]" })");
   EXPECT_EQ(files.advertise_address, "10.0.0.1");
-  EXPECT_THAT(texts(files.http_addresses), ElementsAre("/run/a.sock", "[::]:8500"));
-  EXPECT_THAT(texts(files.dns_addresses), ElementsAre("127.0.0.1:8600", "[::1]:8600"));
+  EXPECT_THAT(texts(files.http_listeners.addresses), ElementsAre("/run/a.sock", "[::]:8500"));
+  EXPECT_THAT(texts(files.dns_listeners.addresses), ElementsAre("127.0.0.1:8600", "[::1]:8600"));
   EXPECT_EQ(load(R"(bind_addr = "0.0.0.0")").advertise_address, "");
   EXPECT_EQ(load(R"(bind_addr = "10.0.0.1" advertise_addr = "::2")").advertise_address, "::2");
-  EXPECT_THAT(load("ports { dns = -1 }").dns_addresses, IsEmpty());
+  EXPECT_THAT(load("ports { dns = -1 }").dns_listeners.addresses, IsEmpty());
 }
 
 TEST_F(AgentFolder, GivesDnsAndTokens) {
@@ -201,7 +256,10 @@ TEST_F(AgentFolder, NamesWhatItIgnoresButNoValue) {
             {R"(tls { defaults { key_file = "a" } })", "tls.defaults.key_file is ignored: give"},
             {"enable_script_checks = true", "enable_script_checks allows scripts only in files"},
             {R"(service { name = "a" prot = 1 })", "service.prot is ignored"},
-            {R"(service { name = "a" connect { sidecar_service {} } })", "connect of the service"},
+            {R"(service { name = "a" connect { sidecar_service {} } })",
+             "service.connect is ignored"},
+            {R"(check { name = "a" token = "secret" })", "check.token is ignored"},
+            {"disable_update_check = false", "disable_update_check is ignored"},
             {"\n", "the file is empty"}}) {
     const AgentFiles files = load(hcl);
     EXPECT_THAT(files.warnings, ElementsAre(StartsWith(path + "/a.hcl: " + words)));
@@ -215,10 +273,14 @@ TEST_F(AgentFolder, RefusesRestrictionsAndMistakes) {
        Rows{{"ports { http = -1 https = 8501 }", "ports.https is the only port"},
             {"ports { https = 8501 } verify_incoming_https = true", "verify_incoming_https asks"},
             {"ports { https = 1 } tls defaults { verify_incoming = true }", "tls.defaults.verify"},
-            {R"(http_config { block_endpoints = ["/v1/kv"] })", "http_config.block_endpoints"},
-            {R"(http_config { allow_write_http_from = ["::1/128"] })", "http_config.allow_write"},
-            {R"(addresses { http = "unix:///a" } unix_sockets { mode = "600" })",
-             "unix_sockets.mode"},
+            {R"(http_config { allow_write_http_from = ["local"] })", "http_config.allow_write"},
+            {R"(http_config { response_headers { A = "1\nB: 2" } })", "http_config.response_h"},
+            {R"(unix_sockets { mode = "0680" })", "unix_sockets.mode must be"},
+            {R"(acl { default_polcy = "deny" })", "acl.default_polcy is no setting"},
+            {"verify_outgoin = true", "verify_outgoin is no setting"},
+            {"ports { dns = 8500 }", "ports.dns gives HTTP and DNS the same port"},
+            {R"(log_level = "loud")", "log_level must be"},
+            {R"(advertise_addr_ipv4 = "::2")", "advertise_addr_ipv4 has an address of the other"},
             {R"(partition = "team")", "partition separates"},
             {R"(acl { default_policy = "Deny" })", "acl.default_policy must be"},
             {R"(verify_outgoing = "true")", "verify_outgoing must be true or false"},
@@ -265,7 +327,7 @@ TEST_F(AgentFolder, ServicesAndChecksBecomeRequestsThatTheApiReads) {
   EXPECT_THAT(files.warnings, IsEmpty());
   std::string error;
   consul::registry::Definitions definitions(error, true, "192.0.2.9");
-  definitions.name_script = [](const auto& words) { return words.at(0) + words.at(1); };
+  definitions.rules.name_script = [](const auto& words) { return words.at(0) + words.at(1); };
   const Json body = Json::parse(files.services[0].body);
   const auto service = definitions.agent_service({body, error});
   Json record = service.stored;

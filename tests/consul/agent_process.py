@@ -1,5 +1,6 @@
 """`kvorum agent` on loopback, for tests."""
 
+import json
 import pathlib
 import signal
 import subprocess
@@ -21,6 +22,9 @@ class AgentProcess(Agent):
         self.files.mkdir()
         self.flags = ["--nodes", ",".join(f"127.0.0.1:{port}" for port in nodes), *flags]
         self.flags += ["--node-name", name] if name else []
+        self.places = ["--data-dir", self.folder / "data", "--http", self.address]
+        self.places += ["--dns", f"127.0.0.1:{self.dns_port}"]
+        self.wrapper = []  # a command that runs its arguments
         self.process = None
 
     def __enter__(self):
@@ -35,13 +39,16 @@ class AgentProcess(Agent):
             print(f"--- log of the agent\n{log[-4000:]}--- end", flush=True)
             assert kind is not None, "a sanitizer has reported an error"
 
+    def write(self, name="settings", /, **settings):
+        """Replaces one of its files."""
+        (self.files / f"{name}.json").write_text(json.dumps(settings))
+        return self
+
     def launch(self):
-        command = [harness.binary(), "agent", "--data-dir", self.folder / "data"]
-        command += ["--config-dir", self.files, "--http", self.address]
-        command += ["--dns", f"127.0.0.1:{self.dns_port}", *self.flags]
+        command = [harness.binary(), "agent", "--config-dir", self.files, *self.places, *self.flags]
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
-                command, stdout=log, stderr=log, preexec_fn=harness.die_with_parent
+                self.wrapper + command, stdout=log, stderr=log, preexec_fn=harness.die_with_parent
             )
         return self
 
@@ -59,8 +66,8 @@ class AgentProcess(Agent):
         self.process.kill()
         self.process.wait()
 
-    def stop(self):
-        self.process.terminate()
+    def stop(self, how=signal.SIGTERM):
+        self.process.send_signal(how)
         return self.process.wait(60)
 
     def reload(self):

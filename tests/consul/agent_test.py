@@ -108,8 +108,8 @@ class Registering(Case):
 
     def test_a_repeated_registration_restarts_a_ttl(self):
         def deadline():
-            saved = json.loads((agent.folder / "data/kvorum-agent.json").read_text())
-            return saved["keys"]["services/_health/web/a/service:a"]["deadline"]
+            saved = (agent.folder / "data/kvorum-agent.json").read_text()
+            return max(map(int, re.findall(r'"deadline":(\d+)', saved)))
 
         agent = self.agent(self.member()).start()
         register(agent, "web", "a", Check=PASSING)
@@ -126,7 +126,7 @@ class Registering(Case):
         agent = self.agent(member).start()
         register(agent, "web", "a", Check=PASSING)
         wanted = {"serfHealth": "passing", "service:a": "passing"}
-        self.redis("FLUSHALL")
+        self.redis("DELALL", "services/*")
         harness.wait_for_value(lambda: states(member), wanted, WAIT_SECONDS)
         self.redis("SET", "services/_health/web/a@m1/service:a", "critical")
         stray = self.redis("GET", "services/web/a@m1")
@@ -205,7 +205,7 @@ class Registering(Case):
     def test_it_refuses_node_checks_that_the_cluster_has_no_room_for(self):
         member = self.member()
         agent = self.agent(member).start()
-        checks = [{"Name": f"c{n}", "Notes": "x" * 1000, **PASSING} for n in range(16)]
+        checks = [{"Name": f"c{n}", "Notes": "x" * 1000, **PASSING} for n in range(64)]
         statuses = [agent.put("/v1/agent/check/register", check).status for check in checks]
         self.assertEqual(set(statuses), {200, 400})
         put(agent, "/v1/agent/maintenance?enable=true&reason=" + "y" * 4000)
@@ -231,7 +231,7 @@ class Registering(Case):
         agent.kill()
         file = agent.folder / "data/kvorum-agent.json"
         self.assertEqual(file.stat().st_mode & 0o77, 0)
-        file.write_text(file.read_text()[:-9])
+        file.write_text(file.read_text().splitlines()[0][:-9])
         self.assertEqual(agent.launch().process.wait(60), 1)
         self.assertIn("must register again", agent.log())
 
@@ -481,6 +481,7 @@ class Files(Case):
         (agent.files / "a.json").write_text(json.dumps(both))
         self.assertEqual(agent.launch().process.wait(60), 1)
         self.assertIn("a.json", agent.log())
+        self.assertIn("scripts are off", agent.log())
         (agent.files / "b.hcl").write_text("enable_script_checks = true")
         agent.start()
         wanted = {"serfHealth": "passing", "own": "warning", "of-node": "warning"}

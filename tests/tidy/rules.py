@@ -68,7 +68,7 @@ MODULES = {
         *["config", "storage/store/store.h", "src/state", "src/command", "src/replica"],
         *["src/server", "src/node"],
     ],
-    "src/cli/agent/files": [*CLIENT, "config/read_file.h"],
+    "src/cli/agent/files": [*CLIENT, "config/read_file.h", "config/config.h"],
     "src/cli/import": [
         *CLIENT,
         *["config/read_file.h", "src/rdb", "src/state", "src/command", "src/cli"],
@@ -77,7 +77,7 @@ MODULES = {
     ],
     "src/cli/agent": [
         *[*CLIENT, "config/config.h", "src/checks", "src/cli", "src/frontend/consul"],
-        *["src/frontend/dns/relay.h"],
+        *["src/frontend/dns/relay.h", "src/node/logger_setup.h"],
         *["src/frontend/http/cross_site.h", "src/frontend/http/request_text.h"],
     ],
     "src/cli/maintenance": [

@@ -1,5 +1,6 @@
 #include "cli/agent/api_port.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/letter_case.h"
@@ -27,6 +28,28 @@ std::string with_node(std::string body, const std::string& node) {
                 [](const auto& member) { return lower_case(member.first) == "node"; });
   (*json)["Node"] = node;
   return error.empty() ? consul::text_of(*json) : body;
+}
+
+// Empty unless the files forbid the request. As in Consul, a unix socket is in no network.
+std::string_view restriction_of(const consul::Request& request, const AgentFiles::Http& http,
+                                const net::Endpoints& caller) {
+  const auto blocks = [&request](const std::string& path) {
+    return request.path.starts_with(path);
+  };
+  if (std::ranges::any_of(http.blocked_paths, blocks)) {
+    return "Endpoint is blocked by the agent's http_config.block_endpoints";
+  }
+  // These would lead around a blocked path.
+  if (request.path.starts_with("/v1/kvorum/agent/")) return "This route is only for agents";
+  const bool reads =
+      request.method == "GET" || request.method == "HEAD" || request.method == "OPTIONS";
+  if (reads || http.writers.empty()) return {};
+  const auto peer = net::resolve({std::string(net::host_of(caller.peer)), 0, {}}, true);
+  const auto has_peer = [&peer](const net::IpNetwork& each) {
+    return each.contains(peer->at(0).get());
+  };
+  if (peer && std::ranges::any_of(http.writers, has_peer)) return {};
+  return "Access is restricted by the agent's http_config.allow_write_http_from";
 }
 
 class ApiConnection final : public net::HttpHandler {
@@ -77,6 +100,7 @@ void ApiConnection::refuse(int status, std::string_view message) {
 
 void ApiConnection::on_request(net::HttpRequest http) {
   local_.reset();
+  for (const auto& [name, value] : parts_.files.http.headers) connection_.add_header(name, value);
   if (http::is_cross_site(http)) return refuse(403, "Requests from other web sites are refused");
   const bool may_be_browser =
       connection_.endpoints().peer_is_loopback || http.header("user-agent").starts_with("Mozilla/");
@@ -85,6 +109,9 @@ void ApiConnection::on_request(net::HttpRequest http) {
   target_ = http.query.empty() ? http.path : http.path + "?" + http.query;
   Result<consul::Request> request = consul::Request::parse(std::move(http));
   if (!request) return refuse(400, request.error().message);
+  const std::string_view restriction =
+      restriction_of(*request, parts_.files.http, connection_.endpoints());
+  if (!restriction.empty()) return refuse(403, restriction);
   // Any token passes for a default user without a password.
   if (is_foreign && !(request->token.given && parts_.permissions.refusal_of({}))) {
     return refuse(403, "Unknown host name: add it to the agent's --hosts, or use an IP address");
@@ -129,6 +156,7 @@ void ApiConnection::forward() {
        .body = [this] { return request_.body; },
        .is_repeatable = reads || request_.path.starts_with("/v1/session/renew/"),
        .is_stale = reads && request_.consistency == client::Freshness::kEventual,
+       .blocks = blocks,
        .reply_timeout = kReplyMargin + (blocks ? request_.wait : std::chrono::milliseconds(0)),
        .on_long_reply =
            [this](const net::HttpReplyHead& head) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/logger.h"
 #include "frontend/consul/logins.h"
 #include "net/base64.h"
 
@@ -32,6 +33,13 @@ bool had_no_effect(const Reply& reply) {
          });
 }
 
+std::vector<std::string> texts_of(const std::vector<net::Address>& addresses) {
+  std::vector<std::string> texts;
+  texts.reserve(addresses.size());
+  for (const net::Address& each : addresses) texts.push_back(each.text());
+  return texts;
+}
+
 Reply failure(std::string message) {
   return {{500, message.size(), {{"Content-Type", "text/plain; charset=utf-8"}}},
           std::move(message)};
@@ -58,6 +66,7 @@ class Cluster::Pending final : public Call,
   }
 
   bool is_waiting() const { return state_ == State::kWaiting; }
+  bool blocks() const { return options_.blocks; }
 
   void wait_for_link() {
     state_ = State::kWaiting;
@@ -71,7 +80,7 @@ class Cluster::Pending final : public Call,
     state_ = State::kSent;
     link_ = std::move(link);
     ++attempts_;
-    reply_ = {};
+    reply_ = {.head = {}, .member = link_->member(), .peer = link_->peer()};
     const std::string body = options_.body ? options_.body() : "";
     std::string text = fmt::format("{} {} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n{}",
                                    options_.method, options_.target, body.size(), options_.headers);
@@ -88,14 +97,21 @@ class Cluster::Pending final : public Call,
     options_.is_heartbeat ? finish(failure(message)) : retry(failure(message));
   }
 
-  void on_member_left(const std::string& member, bool is_silent) {
+  void on_member_left(const std::string& member, bool is_silent, const std::string& why) {
     if (!link_ || link_->member() != member) return;
     if (!options_.is_repeatable || streams_) {
       if (is_silent) timer_.once(kLastChance);
     } else if (is_silent || !options_.is_stale) {
       std::exchange(link_, nullptr)->close();
-      retry(failure("No cluster leader"));
+      retry(failure(why));
     }
+  }
+
+  // Nothing would notice any more that the former member has fallen silent.
+  void on_moved() {
+    if (!link_ || !options_.blocks || streams_) return;
+    std::exchange(link_, nullptr)->close();
+    wait_for_link();
   }
 
  private:
@@ -135,7 +151,7 @@ class Cluster::Pending final : public Call,
     if (options_.token || reply_.head.status != 403) cluster_.keep(std::move(link));
     if (options_.is_heartbeat ? !reply_.is_verdict()
                               : reply_.body.starts_with("LOADING") && had_no_effect(reply_)) {
-      cluster_.leave_member(member, false);
+      cluster_.leave_member(member, false, reply_.body);
     }
     const bool may_repeat =
         had_no_effect(reply_) || (options_.is_repeatable && !reply_.is_verdict() &&
@@ -146,10 +162,9 @@ class Cluster::Pending final : public Call,
   void lose_link(const std::string& why) {
     const std::string member = link_->member();
     std::exchange(link_, nullptr)->close();
-    if (options_.is_heartbeat) cluster_.leave_member(member, true);
-    if (options_.is_repeatable && !streams_) {
-      return retry(failure(fmt::format("No known Consul servers: {}: {}", member, why)));
-    }
+    const std::string message = fmt::format("No known Consul servers: {}: {}", member, why);
+    if (options_.is_heartbeat) cluster_.leave_member(member, true, message);
+    if (options_.is_repeatable && !streams_) return retry(failure(message));
     finish(failure(
         fmt::format("UNCERTAIN {}: {}; check whether the request took effect", member, why)));
   }
@@ -175,7 +190,12 @@ class Cluster::Pending final : public Call,
     state_ = State::kDone;
     timer_.cancel();
     if (options_.is_heartbeat) cluster_.is_reachable_ = reply.is_verdict();
-    if (options_.is_heartbeat && reply.is_verdict()) cluster_.healthy_at_ = cluster_.loop_.now();
+    if (options_.is_heartbeat && reply.is_verdict()) {
+      cluster_.healthy_at_ = cluster_.loop_.now();
+      if (std::exchange(cluster_.named_member_, reply.member) != reply.member) {
+        log_info("uses the member {}", reply.member);
+      }
+    }
     std::exchange(done_, nullptr)(reply);
   }
 
@@ -192,8 +212,10 @@ class Cluster::Pending final : public Call,
   net::Timer timer_;
 };
 
-Cluster::Cluster(net::EventLoop& loop, client::Remote remote)
+Cluster::Cluster(net::EventLoop& loop, client::Remote remote,
+                 const std::vector<std::string>& remembered)
     : loop_(loop),
+      members_(texts_of(remote.nodes()), remembered),
       healthy_at_(loop.now()),
       dispatch_timer_(loop, [this] { dispatch(); }),
       tidy_timer_(loop,
@@ -216,24 +238,43 @@ std::shared_ptr<Cluster::Call> Cluster::call(CallOptions options, Done done) {
 
 // Links are dialed one by one, so short requests share a few of them.
 void Cluster::dispatch() {
-  while (!waiting_.empty()) {
-    const std::shared_ptr<Pending> next = waiting_.front().lock();
-    const bool is_waiting = next && next->is_waiting();
-    while (!idle_.empty() && !idle_.back().first->is_open()) idle_.pop_back();
-    if (is_waiting && idle_.empty()) break;
-    waiting_.pop_front();
-    if (!is_waiting) continue;
-    std::shared_ptr<Link> link = std::move(idle_.back().first);
-    idle_.pop_back();
-    next->send(std::move(link));
+  std::erase_if(idle_, [](const auto& each) { return !each.first->is_open(); });
+  for (auto each = waiting_.begin(); each != waiting_.end();) {
+    const std::shared_ptr<Pending> next = each->lock();
+    if (!next || !next->is_waiting()) {
+      each = waiting_.erase(each);
+    } else if (idle_.empty()) {
+      break;
+    } else if (next->blocks() && idle_.size() == 1) {
+      ++each;
+    } else {
+      each = waiting_.erase(each);
+      std::shared_ptr<Link> link = std::move(idle_.back().first);
+      idle_.pop_back();
+      next->send(std::move(link));
+    }
   }
   if (waiting_.empty() || std::exchange(is_dialing_, true)) return;
-  dialer_.dial(std::exchange(avoided_, {}));
+  dialer_.dial(members_.order(member_, std::exchange(avoided_, {})));
+}
+
+void Cluster::rebalance() {
+  if (is_dialing_ || member_.empty()) return;
+  if (const std::optional<std::string> preferred = members_.take_move(member_, loop_.now())) {
+    is_dialing_ = is_moving_ = true;
+    dialer_.dial({*preferred});
+  }
 }
 
 void Cluster::on_dialed(Result<Dialed> dialed) {
   is_dialing_ = false;
   dispatch_timer_.once({});
+  if (std::exchange(is_moving_, false)) {
+    if (!dialed) return log_debug("cannot move to another member: {}", dialed.error().message);
+    idle_.clear();
+    for (const std::shared_ptr<Pending>& call : open_calls()) call->on_moved();
+    return use_member(std::move(*dialed));
+  }
   if (!dialed) {
     for (const std::weak_ptr<Pending>& each : std::exchange(waiting_, {})) {
       const std::shared_ptr<Pending> call = each.lock();
@@ -243,13 +284,20 @@ void Cluster::on_dialed(Result<Dialed> dialed) {
   }
   // It was left while this connection was being made.
   if (dialed->member == avoided_) return;
-  if (dialed->member != member_ && !member_.empty()) leave_member(std::string(member_), true);
-  member_ = dialed->member;
+  if (dialed->member != member_ && !member_.empty()) {
+    leave_member(std::string(member_), true,
+                 fmt::format("No known Consul servers: {} accepts no connection", member_));
+  }
+  use_member(std::move(*dialed));
+}
+
+void Cluster::use_member(Dialed dialed) {
+  member_ = dialed.member;
   avoided_.clear();
-  const std::string local = net::local_text(dialed->transport->fd());
+  const std::string local = net::local_text(dialed.transport->fd());
   const bool is_unix = member_.starts_with('/');
   local_host_ = is_unix ? "127.0.0.1" : net::host_of(local);
-  keep(std::make_shared<Link>(loop_, std::move(*dialed)));
+  keep(std::make_shared<Link>(loop_, std::move(dialed)));
 }
 
 void Cluster::keep(std::shared_ptr<Link> link) {
@@ -258,12 +306,15 @@ void Cluster::keep(std::shared_ptr<Link> link) {
   if (!waiting_.empty()) dispatch_timer_.once({});
 }
 
-void Cluster::leave_member(const std::string& member, bool is_silent) {
+void Cluster::leave_member(const std::string& member, bool is_silent, const std::string& why) {
+  members_.note_failure(member, loop_.now());
   if (member == member_) {
     avoided_ = std::exchange(member_, {});
     idle_.clear();
   }
-  for (const std::shared_ptr<Pending>& call : open_calls()) call->on_member_left(member, is_silent);
+  for (const std::shared_ptr<Pending>& call : open_calls()) {
+    call->on_member_left(member, is_silent, why);
+  }
 }
 
 std::vector<std::shared_ptr<Cluster::Pending>> Cluster::open_calls() {

@@ -1,6 +1,6 @@
-// Cluster: sends requests to the Consul port of one member, and moves on when that member fails.
-// A request is sent again only if it is repeatable, or if the member says that it had no effect.
-// Used by the agent's loop.
+// Cluster: sends requests to the Consul port of one member, and moves on when that member fails,
+// or when the agent prefers another. A request is sent again only if it is repeatable, or if the
+// member says that it had no effect. Used by the agent's loop.
 #pragma once
 
 #include <functional>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cli/agent/link.h"
+#include "cli/agent/members.h"
 #include "net/timer.h"
 
 namespace kvorum::cli::agent {
@@ -21,6 +22,9 @@ struct Reply {
 
   net::HttpReplyHead head;  // a failure has status 500, and says why as a member would
   std::string body{};
+  // Of the link on which it came.
+  std::string member{};
+  std::string peer{};
 };
 
 struct CallOptions {
@@ -33,6 +37,9 @@ struct CallOptions {
   std::function<std::string()> body{};
   bool is_repeatable = true;
   bool is_stale = false;  // a member without a leader can serve it
+  // It may keep its link for minutes, so it leaves the last one to the others. These then work
+  // while the member accepts no new connection.
+  bool blocks = false;
   // It goes first, is sent once, and decides whether its member has failed.
   bool is_heartbeat = false;
   std::chrono::milliseconds reply_timeout{30'000};
@@ -55,7 +62,8 @@ class Cluster {
     virtual void resume() = 0;
   };
 
-  Cluster(net::EventLoop& loop, client::Remote remote);
+  // `remembered` are members besides those of `remote`.
+  Cluster(net::EventLoop& loop, client::Remote remote, const std::vector<std::string>& remembered);
 
   // `done` is called once, later.
   [[nodiscard]] std::shared_ptr<Call> call(CallOptions options, Done done);
@@ -63,6 +71,10 @@ class Cluster {
   bool is_reachable() const { return is_reachable_; }
   // This machine's address on the way to the members. Empty before the first connection.
   const std::string& local_host() const { return local_host_; }
+  Members& members() { return members_; }
+  // Call this after each heartbeat that has worked. Requests go on with the present member until
+  // a connection to the preferred one is open.
+  void rebalance();
 
  private:
   class Pending;
@@ -72,17 +84,21 @@ class Cluster {
   void keep(std::shared_ptr<Link> link);
   // `is_silent`: it has not even answered with an error.
   // `member` must not refer to `member_`, which this clears.
-  void leave_member(const std::string& member, bool is_silent);
+  void leave_member(const std::string& member, bool is_silent, const std::string& why);
+  void use_member(Dialed dialed);
   std::vector<std::shared_ptr<Pending>> open_calls();
 
   net::EventLoop& loop_;
   std::list<std::weak_ptr<Pending>> calls_;
   std::list<std::weak_ptr<Pending>> waiting_;  // for a link
   std::vector<std::pair<std::shared_ptr<Link>, Monotonic>> idle_;
-  std::string member_;   // in use, if any
-  std::string avoided_;  // until the next dial begins
+  Members members_;
+  std::string member_;        // in use, if any
+  std::string avoided_;       // until the next dial begins
+  std::string named_member_;  // last in the log
   std::string local_host_;
   bool is_dialing_ = false;
+  bool is_moving_ = false;  // the dial is only for the preferred member
   bool is_reachable_ = true;
   Monotonic healthy_at_;
   net::Timer dispatch_timer_;

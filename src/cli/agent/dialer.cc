@@ -20,10 +20,10 @@ bool Dialer::Results::drain() {
 }
 
 bool Dialer::drain() {
-  std::vector<std::string> all;
+  std::vector<std::vector<std::string>> all;
   if (!requests_.drain(all)) return false;
-  for (const std::string& avoided : all) {
-    results_.mailbox.post(connect(avoided).map_error([](Error why) {
+  for (const std::vector<std::string>& members : all) {
+    results_.mailbox.post(connect(members).map_error([](Error why) {
       const auto has = [&](const char* words) {
         return why.message.find(words) != std::string::npos;
       };
@@ -37,7 +37,11 @@ bool Dialer::drain() {
   return true;
 }
 
-Result<Dialed> Dialer::connect(const std::string& avoided) {
+Result<Dialed> Dialer::connect(const std::vector<std::string>& members) {
+  std::vector<net::Address> addresses;
+  addresses.reserve(members.size());
+  for (const std::string& member : members) addresses.push_back(net::parse_address(member).value());
+  remote_.set_nodes(std::move(addresses));
   std::string failures;
   for (size_t tried = 0; tried < remote_.nodes().size(); ++tried) {
     if (const auto connected = remote_.connect(); !connected) {
@@ -49,7 +53,8 @@ Result<Dialed> Dialer::connect(const std::string& avoided) {
       const client::Login& login = remote_.login();
       consul::Token token{login.user.empty() ? "default" : login.user, login.password,
                           login.needs_auth()};
-      return Dialed{remote_.release(), member, std::move(token)};
+      std::string peer = net::peer_text(remote_.fd());
+      return Dialed{remote_.release(), member, std::move(peer), std::move(token)};
     }
     const std::string& message = reply.error().message;
     if (!message.starts_with(member)) failures += member + ": ";

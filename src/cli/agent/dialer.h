@@ -1,11 +1,11 @@
 // Dialer: opens connections to a member's client port, logs in, and switches them to Consul's API.
-// That blocks, so it has a thread. It stays with one member until that fails or is avoided. Its
-// public functions and callbacks belong to the agent's loop.
+// That blocks, so it has a thread. Its public functions and callbacks belong to the agent's loop.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/mailbox.h"
 #include "base/stage_thread.h"
@@ -18,6 +18,7 @@ namespace kvorum::cli::agent {
 struct Dialed {
   std::shared_ptr<client::Transport> transport;
   std::string member;
+  std::string peer;  // the numeric address at which the connection ends
   consul::Token login;
 };
 
@@ -29,8 +30,8 @@ class Dialer final : private Stage {
   Dialer(net::EventLoop& loop, client::Remote remote, Done done);
   ~Dialer() override { thread_.stop(); }
 
-  // One at a time. It tries each member once, and `avoided` last.
-  void dial(std::string avoided) { requests_.post(std::move(avoided)); }
+  // One at a time. It tries each member once, in this order. They must be valid addresses.
+  void dial(std::vector<std::string> members) { requests_.post(std::move(members)); }
 
  private:
   struct Results final : Stage {
@@ -43,12 +44,12 @@ class Dialer final : private Stage {
   };
 
   bool drain() override;
-  Result<Dialed> connect(const std::string& avoided);
+  Result<Dialed> connect(const std::vector<std::string>& members);
 
   client::Remote remote_;
   Results results_;
   StageThread thread_{"dialer"};
-  Mailbox<std::string> requests_{kUnboundedMailbox, thread_.waker()};
+  Mailbox<std::vector<std::string>> requests_{kUnboundedMailbox, thread_.waker()};
 };
 
 }  // namespace kvorum::cli::agent

@@ -16,14 +16,11 @@ constexpr std::chrono::milliseconds kQueryPatience{3500};
 
 }  // namespace
 
-DnsPort::DnsPort(Parts& parts)
-    : parts_(parts),
-      relay_(parts.loop, std::bind_front(&DnsPort::ask, this),
-             [](std::string_view message) { log_warning("{}", message); }) {}
-
-Status DnsPort::configure(const AgentFiles::Dns& settings) {
+dns::Relay::Options relay_options_of(const AgentFiles::Dns& settings) {
   dns::Relay::Options options;
   options.recursors = settings.recursors;
+  options.recursor_timeout = settings.recursor_timeout;
+  options.shuffles_recursors = settings.shuffles_recursors;
   dns::ConsulDnsOptions& consul = options.consul;
   consul.domain = settings.domain;
   consul.alt_domain = settings.alt_domain;
@@ -34,8 +31,21 @@ Status DnsPort::configure(const AgentFiles::Dns& settings) {
   consul.udp_answer_limit = settings.udp_answer_limit;
   consul.a_record_limit = settings.a_record_limit;
   consul.has_recursors = !settings.recursors.empty();
+  consul.additional_node_meta = settings.adds_node_meta;
+  consul.soa = {settings.soa_refresh_s, settings.soa_retry_s, settings.soa_expire_s,
+                settings.soa_min_ttl_s};
+  return options;
+}
+
+DnsPort::DnsPort(Parts& parts)
+    : parts_(parts),
+      relay_(parts.loop, std::bind_front(&DnsPort::ask, this),
+             [](std::string_view message) { log_warning("{}", message); }) {}
+
+Status DnsPort::configure(const AgentFiles::Dns& settings) {
+  const dns::Relay::Options options = relay_options_of(settings);
   Status configured = relay_.configure(options);
-  if (configured) options_ = consul.encode();
+  if (configured) options_ = options.consul.encode();
   return configured;
 }
 

@@ -10,6 +10,8 @@
 
 namespace kvorum::cli::agent {
 
+dns::Relay::Options relay_options_of(const AgentFiles::Dns& settings);
+
 class DnsPort {
  public:
   explicit DnsPort(Parts& parts);

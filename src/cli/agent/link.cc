@@ -1,5 +1,7 @@
 #include "cli/agent/link.h"
 
+#include <sys/socket.h>
+
 #include <utility>
 
 namespace kvorum::cli::agent {
@@ -11,6 +13,10 @@ constexpr std::string_view kEndOfHead = "\r\n\r\n";
 }  // namespace
 
 Link::Link(net::EventLoop& loop, Dialed dialed) : loop_(loop), dialed_(std::move(dialed)) {
+  // After a close, the kernel would go on sending. So a heartbeat from a partition could arrive
+  // later, and bring back a node that has left.
+  const linger resets{.l_onoff = 1, .l_linger = 0};
+  (void)::setsockopt(dialed_.transport->fd(), SOL_SOCKET, SO_LINGER, &resets, sizeof(resets));
   watch();
 }
 

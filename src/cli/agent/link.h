@@ -35,6 +35,7 @@ class Link : public std::enable_shared_from_this<Link> {
 
   bool is_open() const { return dialed_.transport != nullptr; }
   const std::string& member() const { return dialed_.member; }
+  const std::string& peer() const { return dialed_.peer; }
   const consul::Token& login() const { return dialed_.login; }
 
  private:

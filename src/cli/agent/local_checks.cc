@@ -24,7 +24,7 @@ LocalChecks::LocalChecks(net::EventLoop& loop, const checks::Settings& settings,
                   silent_until_ = loop_.now() + std::chrono::minutes(1);
                   log_warning("health checks: {}", message);
                 }),
-      subjects_(keys.registry(), clock_, &schedule_, {}),
+      subjects_(keys.registry(), clock_, &schedule_, {.has_local_keys = true}),
       timer_(loop, [this] { tick(); }) {
   subjects_.commit(true);
   timer_.every(kCheckTick);

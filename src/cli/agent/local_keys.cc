@@ -46,7 +46,10 @@ void LocalKeys::apply(const client::Change& change) {
 void LocalKeys::set(const std::string& key, Entry entry) {
   next_deadline_ = std::min(next_deadline_, entry.deadline);
   const auto [stored, is_new] = entries_.try_emplace(key);
-  const bool differs = is_new || stored->second.value != entry.value;
+  const auto expires = [](const Entry& each) { return each.deadline != Monotonic::max(); };
+  // A check that has become a TTL check must not look as if its state were from before.
+  const bool differs =
+      is_new || stored->second.value != entry.value || expires(stored->second) != expires(entry);
   stored->second = std::move(entry);
   if (differs) apply({client::Change::Kind::kSet, ++revision_, {key, {}}, stored->second.value});
 }

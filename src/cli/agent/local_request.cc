@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/agent/file_definitions.h"
 #include "cli/agent/published_form.h"
 #include "frontend/consul/agent_description.h"
 #include "frontend/consul/agents/protocol.h"
@@ -30,24 +31,6 @@ std::string_view longest_route(const std::vector<std::string_view>& routes, std:
     if (consul::is_route_of(route, path) && route.size() > longest.size()) longest = route;
   }
   return longest;
-}
-
-// All checks of the node must fit into one key of the cluster, with its identity and maintenance.
-bool fits_node(const consul::registry::Plan& plan, LocalKeys& keys,
-               const std::map<std::string, std::string>& meta) {
-  constexpr size_t kSpareBytes = 2560;
-  const std::string key = keys.node_key();
-  const client::Record* before = keys.registry().string_at(key);
-  return std::ranges::none_of(plan.commands, [&](const client::Request& command) {
-    if (command[0] != "SET" || command[1] != key) return false;
-    if (before != nullptr && command[2].size() <= before->value.size()) return false;
-    consul::Json body{{"Meta", meta}};
-    const auto node = client::Record::parse(keys.registry().layout(),
-                                            {key, LocalKeys::kPrefix.size(), command[2]});
-    if (node != nullptr) describe_node(*node, body);
-    body.erase("States");
-    return consul::text_of(body).size() + kSpareBytes > client::kInstanceBytesMax;
-  });
 }
 
 // A restart must not bring back the state before such a report.
@@ -134,6 +117,9 @@ bool LocalRequest::has_permissions() {
   }
   if (refusal) {
     refuse(403, *refusal);
+  } else if (parts_.files.denies_without_cluster &&
+             (is_offline_ || !parts_.cluster.is_reachable())) {
+    refuse(403, "Permission denied: the cluster is out of reach, and acl.down_policy is deny");
   } else if (lacks_answer) {
     refuse(500, kNoAnswer);
   }
@@ -207,7 +193,10 @@ void LocalRequest::describe_agent() {
 
 void LocalRequest::update() {
   const consul::Rights granted = rights();
-  const auto plan = plan_update(route_, parts_.registrations.keys().caller(granted), request_);
+  std::vector<std::string> aliases;
+  const auto plan =
+      plan_update(route_, parts_.registrations.keys().caller(granted), request_,
+                  {.on_alias = [&aliases](const std::string& id) { aliases.push_back(id); }});
   if (!plan) {
     if (has_permissions()) refuse(plan.error().status, plan.error().message);
     return;
@@ -227,20 +216,27 @@ void LocalRequest::update() {
     };
     if (std::ranges::any_of(keys, is_removed)) return serve();
     if (parts_.permissions.known_rights_to(request_.token, key)) {
-      registrations.state().unconfirmed.erase(key);
+      registrations.set_unconfirmed(key, false);
     } else if (!registrations.keys().entries().contains(key)) {
-      registrations.state().unconfirmed.insert(key);
+      registrations.set_unconfirmed(key, true);
     }
   }
-  if (!fits_node(*plan, registrations.keys(), parts_.files.node_meta)) {
+  if (!fits_node(*plan, registrations.keys(), identity_bytes(parts_.files))) {
     return refuse(400, "The checks of this node need too many bytes; shorten their notes");
   }
   const bool must_last = reports ? worsens_health(*plan, registrations.keys()) : !keys.empty();
+  for (const std::string& id : aliases) {
+    for (const auto& [key, value] : plan->expected) {
+      registrations.set_alias_token(
+          client::state_key(key, LocalKeys::kPrefix.size(), client::leaf_of({.id = id})),
+          request_.token);
+    }
+  }
   registrations.run(*plan);
   if (!plan->registered.empty()) registrations.set_token(plan->registered, request_.token);
   for (const std::string& key : keys) written_.insert(record_key_of(key));
   if (!must_last) return confirm_if_published();
-  parts_.registrations.save_soon([weak = weak_from_this()](const Status& saved) {
+  parts_.registrations.when_saved([weak = weak_from_this()](const Status& saved) {
     const std::shared_ptr<LocalRequest> self = weak.lock();
     if (!self) return;
     if (saved) return self->confirm_if_published();

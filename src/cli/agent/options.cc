@@ -1,5 +1,6 @@
 #include "cli/agent/options.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -14,25 +15,36 @@ namespace {
 constexpr uint16_t kClientPort = 6379;
 
 Status read_addresses(std::string_view flag, std::string_view list, bool allows_unix,
-                      std::vector<net::Address>& addresses) {
+                      AgentFiles::Listeners& listeners) {
   if (list.empty()) return ok();
-  addresses.clear();
+  listeners = {{}, false};
   if (list == "off") return ok();
   while (!list.empty()) {
     const Result<net::Address> address = net::parse_address(take_until(list, ','));
     if (!address) return fail("{}: {}", flag, address.error().message);
     if (address->is_unix() && !allows_unix) return fail("{}: write it as host:port", flag);
-    addresses.push_back(*address);
+    listeners.addresses.push_back(*address);
   }
   return ok();
 }
 
 }  // namespace
 
-void AgentOptions::add_to(Flags& flags) {
+std::optional<int> AgentOptions::parse(Arguments arguments, Flags& flags) {
+  Result<CommandLine> taken =
+      CommandLine::take_from(arguments, "advertise data-dir enable-script-checks");
+  if (!taken) return flags.refuse(taken.error().message);
+  consul = std::move(*taken);
+  has_nodes = std::ranges::any_of(arguments, [](const std::string& word) {
+    return word == "--nodes" || word.starts_with("--nodes=");
+  });
   client.add_to(flags);
-  flags.add("--config-dir", &config_folders, "Folder with Consul's .json and .hcl files");
-  flags.add("--config-file", &config_files, "One such file; these are read after the folders");
+  flags.add("--config-dir", &consul.paths, "Folder with Consul's .json and .hcl files");
+  flags.add("--config-file", &consul.paths,
+            "One such file; files and folders are read in the order of their flags");
+  flags.add("--check-config", &only_checks, "Check the files and flags, and exit");
+  flags.add("--list-settings", &lists_settings,
+            "Print how the agent treats each of Consul's settings and flags, and exit");
   flags.add("--data-dir", &data_dir,
             "Folder that keeps the registrations; otherwise the files' data_dir, or agent-data");
   flags.add("--node-name", &node_name, "Name of this machine's node; otherwise the host name");
@@ -47,12 +59,11 @@ void AgentOptions::add_to(Flags& flags) {
             "Run the script checks in the files; those in requests are always refused");
   flags.add("--check-ca-file", &check_ca_file,
             "Certificate authorities that checks trust instead of the system's (PEM)");
+  return flags.parse(arguments);
 }
 
 Result<AgentFiles> AgentOptions::load_files() const {
-  std::vector<std::string> paths = config_folders;
-  paths.insert(paths.end(), config_files.begin(), config_files.end());
-  Result<AgentFiles> files = load_agent_files(paths);
+  Result<AgentFiles> files = load_agent_files(consul);
   if (!files) return files;
   if (!data_dir.empty()) files->data_dir = data_dir;
   if (files->data_dir.empty()) files->data_dir = "agent-data";
@@ -67,8 +78,8 @@ Result<AgentFiles> AgentOptions::load_files() const {
     files->advertise_address = advertise;
   }
   files->enables_scripts |= enables_scripts;
-  const Status valid = read_addresses("--http", http, true, files->http_addresses).and_then([&] {
-    return read_addresses("--dns", dns, false, files->dns_addresses);
+  const Status valid = read_addresses("--http", http, true, files->http_listeners).and_then([&] {
+    return read_addresses("--dns", dns, false, files->dns_listeners);
   });
   if (!valid) return tl::unexpected(valid.error());
   return files;
@@ -77,7 +88,7 @@ Result<AgentFiles> AgentOptions::load_files() const {
 Result<client::Remote> AgentOptions::make_client(const AgentFiles& files) const {
   ClientOptions options = client;
   if (options.db != 0) return fail("--db: the registry is in database 0; remove the flag");
-  if (options.nodes == ClientOptions().nodes && !files.join_hosts.empty()) {
+  if (!has_nodes && !files.join_hosts.empty()) {
     options.nodes.clear();
     for (const std::string& host : files.join_hosts) {
       if (!options.nodes.empty()) options.nodes += ',';

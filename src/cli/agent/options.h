@@ -1,6 +1,8 @@
-// AgentOptions: the command line of `kvorum agent`. A flag outranks the agent's files.
+// AgentOptions: the command line of `kvorum agent`, which may also have Consul's flags. A flag
+// outranks the agent's files.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,15 +12,16 @@
 namespace kvorum::cli::agent {
 
 struct AgentOptions {
-  void add_to(Flags& flags);
+  // As Flags::parse().
+  std::optional<int> parse(Arguments arguments, Flags& flags);
   // Reads the files, and puts the flags into them.
   Result<AgentFiles> load_files() const;
   // The files fill in what the flags leave open.
   Result<client::Remote> make_client(const AgentFiles& files) const;
 
   ClientOptions client;
-  std::vector<std::string> config_folders;
-  std::vector<std::string> config_files;
+  bool has_nodes = false;
+  CommandLine consul;
   std::string data_dir;
   std::string node_name;
   std::string advertise;
@@ -27,6 +30,8 @@ struct AgentOptions {
   std::vector<std::string> hosts;
   std::string check_ca_file;
   bool enables_scripts = false;
+  bool only_checks = false;
+  bool lists_settings = false;
 };
 
 }  // namespace kvorum::cli::agent

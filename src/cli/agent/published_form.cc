@@ -17,7 +17,8 @@ std::string as_sent(std::string_view text) {
 }
 
 // Maintenance is a check too, as in Consul. So the key for maintenance is left to operators.
-Json checks_of(const client::Record& record, client::ByName<std::string>& states) {
+Json checks_of(const client::Record& record, const Outputs& outputs,
+               client::ByName<std::string>& states) {
   // Leaves room for the replacement of a character that was cut.
   constexpr size_t kOutputBytes = client::kOutputBytesMax - 4;
   constexpr size_t kReasonBytes = 1024;
@@ -32,7 +33,9 @@ Json checks_of(const client::Record& record, client::ByName<std::string>& states
     states[id] = client::CheckState{state.health, output}.text();
   };
   for (const client::RecordCheck& check : record.checks) {
-    add(std::string(check.id), check.name, check.notes, check.type, check.state());
+    const auto output = outputs.find(check.id);
+    add(std::string(check.id), check.name, check.notes, check.type,
+        {check.state().health, output == outputs.end() ? "" : std::string_view(output->second)});
   }
   if (record.maintenance != nullptr) {
     using namespace consul::registry;
@@ -48,7 +51,7 @@ Json checks_of(const client::Record& record, client::ByName<std::string>& states
 }
 
 bool is_unproven(const client::RecordCheck& check) {
-  return check.is_probe && check.state().awaits_verdict();
+  return is_run_by_agent(check) && check.state().awaits_verdict();
 }
 
 Json unproven_checks(const client::Record& record) {
@@ -68,24 +71,45 @@ bool has_proven_failure(const client::Record& record) {
          });
 }
 
-void describe_node(const client::Record& node, Json& body) {
+bool is_run_by_agent(const client::RecordCheck& check) {
+  return check.is_probe || check.type == consul::registry::kAliasType;
+}
+
+void describe_node(const client::Record& node, const Outputs& outputs, Json& body) {
   client::ByName<std::string> states;
-  body["Checks"] = checks_of(node, states);
+  body["Checks"] = checks_of(node, outputs, states);
   body["States"] = states;
   body["Unproven"] = unproven_checks(node);
 }
 
-uint64_t describe_instance(const client::Record& instance, const std::string& node_address,
-                           Json& body) {
+uint64_t describe_instance(const client::Record& instance, const Outputs& outputs,
+                           const std::string& node_address, const Json& tags, Json& body) {
   client::ByName<std::string> states;
   Json& value = body["Value"] = Json::parse(instance.value);
   value["consul"]["agent"] = true;
   if (instance.has_node_address) value["host"] = node_address;
-  value["checks"] = checks_of(instance, states);
+  if (!tags.is_null()) consul::agents::set_tags(value.get_ref<Json::object_t&>(), tags);
+  value["checks"] = checks_of(instance, outputs, states);
   if (states.empty()) value.erase("checks");
   body["States"] = states;
   body["Unproven"] = unproven_checks(instance);
   return consul::agents::fingerprint_of(consul::text_of(value), states);
+}
+
+bool fits_node(const consul::registry::Plan& plan, LocalKeys& keys, size_t other_bytes) {
+  constexpr size_t kSpareBytes = 2560;
+  const std::string key = keys.node_key();
+  const client::Record* before = keys.registry().string_at(key);
+  return std::ranges::none_of(plan.commands, [&](const client::Request& command) {
+    if (command[0] != "SET" || command[1] != key) return false;
+    if (before != nullptr && command[2].size() <= before->value.size()) return false;
+    const auto node = client::Record::parse(keys.registry().layout(),
+                                            {key, LocalKeys::kPrefix.size(), command[2]});
+    Json body;
+    if (node != nullptr) describe_node(*node, {}, body);
+    const size_t bytes = std::max(consul::text_of(body["Checks"]).size(), command[2].size());
+    return bytes + other_bytes + kSpareBytes > client::kNodeBytesMax;
+  });
 }
 
 }  // namespace kvorum::cli::agent

@@ -23,6 +23,18 @@ constexpr std::chrono::seconds kSameProblemPause{60};
 constexpr std::chrono::seconds kOtherProblemPause{5};
 constexpr size_t kPublishingMax = 8;
 
+// Adds the tagged addresses that Consul derives from the others.
+std::map<std::string, std::string> completed(std::map<std::string, std::string> tagged,
+                                             const std::string& address) {
+  tagged["lan"] = address;
+  tagged.emplace("wan", address);
+  for (const std::string network : {"lan", "wan"}) {
+    const std::string& host = tagged[network];
+    tagged.emplace(network + (host.find(':') == host.npos ? "_ipv4" : "_ipv6"), host);
+  }
+  return tagged;
+}
+
 }  // namespace
 
 Publisher::Publisher(net::EventLoop& loop, Cluster& cluster, Registrations& registrations)
@@ -37,7 +49,10 @@ Publisher::Publisher(net::EventLoop& loop, Cluster& cluster, Registrations& regi
 
 void Publisher::configure(NodeSettings settings) {
   settings_ = std::move(settings);
+  pacer_.limits = settings_.outputs;
+  node_fingerprint_.reset();
   note_change(registrations_.keys().node_key());
+  note_change_of_all();
   // A token that was refused may have been replaced.
   for (const std::string& key : unpublished_) items_.at(key).retry_at = {};
 }
@@ -47,19 +62,37 @@ void Publisher::configure(NodeSettings settings) {
 void Publisher::note_change_of_all() {
   std::set<std::string> keys;
   for (const auto& [key, entry] : registrations_.keys().entries()) keys.insert(record_key_of(key));
-  for (const auto& [key, token] : registrations_.state().tokens) keys.insert(key);
+  for (const auto& [key, token] : registrations_.state().tokens) keys.insert(record_key_of(key));
   for (const auto& [key, item] : items_) keys.insert(key);
   for (const std::string& key : keys) note_change(key);
 }
 
+void Publisher::note_change_of_node(const client::Record* node) {
+  Json body{{"Node", registrations_.keys().node()}};
+  if (node != nullptr) describe_node(*node, pacer_.outputs_of(std::string(node->key)), body);
+  const uint64_t fingerprint = sip_hash({}, consul::text_of(body));
+  if (std::exchange(node_fingerprint_, fingerprint) == fingerprint) return;
+  node_changed_at_ = ++changes_;
+  beat_timer_.once({});
+}
+
+void Publisher::note_tags(const client::Record* instance, Item& item) {
+  std::optional<uint64_t> own;
+  if (instance != nullptr) own = sip_hash({}, consul::text_of(instance->tags));
+  item.has_new_tags |= item.own_tags && item.own_tags != own;
+  item.own_tags = own;
+  if (item.has_new_tags || instance == nullptr || !instance->tag_override)
+    item.catalog_tags = nullptr;
+}
+
 void Publisher::note_change(const std::string& key) {
-  if (key == registrations_.keys().node_key()) {
-    node_changed_at_ = ++changes_;
-    return beat_timer_.once({});
-  }
-  Json ignored;
-  const std::optional<uint64_t> wanted = describe(key, ignored);
+  const client::Record* record = registrations_.keys().registry().string_at(key);
+  pacer_.update(key, record, loop_.now());
+  if (key == registrations_.keys().node_key()) return note_change_of_node(record);
   Item& item = items_[key];
+  note_tags(record, item);
+  Json ignored;
+  const std::optional<uint64_t> wanted = describe(key, item, ignored);
   if (item.is_published && item.wanted == wanted) return;
   item.wanted = wanted;
   item.is_published = false;
@@ -71,7 +104,7 @@ void Publisher::note_change(const std::string& key) {
 }
 
 // key = prefix service "/" id
-std::optional<uint64_t> Publisher::describe(const std::string& key, Json& body) {
+std::optional<uint64_t> Publisher::describe(const std::string& key, const Item& item, Json& body) {
   const std::string_view path = std::string_view(key).substr(LocalKeys::kPrefix.size());
   const size_t slash = path.find('/');
   body = {{"Node", registrations_.keys().node()},
@@ -79,7 +112,9 @@ std::optional<uint64_t> Publisher::describe(const std::string& key, Json& body) 
           {"ID", client::name_in_path(path.substr(slash + 1))}};
   const client::Record* record = registrations_.keys().registry().string_at(key);
   if (record == nullptr || !record->is_registered || on_left_) return std::nullopt;
-  return describe_instance(*record, registrations_.state().address, body);
+  body["KeepsTags"] = record->tag_override && !item.has_new_tags;
+  return describe_instance(*record, pacer_.outputs_of(key), registrations_.state().address,
+                           item.catalog_tags, body);
 }
 
 void Publisher::publish_due() {
@@ -107,7 +142,7 @@ void Publisher::publish(const std::string& key, Item& item) {
   const std::optional<consul::Token> own = registrations_.token_of(key);
   const bool has_own = own && !item.withdraws && (item.wanted || item.refusal.empty());
   Json body;
-  describe(key, body);
+  describe(key, item, body);
   if (item.withdraws) body.erase("Value");
   ++publishing_;
   item.call = cluster_.call(
@@ -152,9 +187,15 @@ void Publisher::on_published(const std::string& key, uint64_t changed_at, const 
     return on_progress();
   }
   item.is_published = true;
+  item.has_new_tags = false;
   item.refusal.clear();
+  if (const Json json = consul::parse_json(reply.body).value_or(Json()); json.contains("Tags")) {
+    Json ignored;
+    item.catalog_tags = json["Tags"];
+    item.wanted = describe(key, item, ignored);
+  }
   unpublished_.erase(key);
-  if (registrations_.state().unconfirmed.erase(key) > 0) registrations_.save_soon();
+  registrations_.set_unconfirmed(key, false);
   on_progress();
 }
 
@@ -174,6 +215,7 @@ std::optional<std::string> Publisher::outcome_of(const std::string& key) const {
 
 void Publisher::beat() {
   if (node_call_ || on_left_) return;
+  for (const std::string& key : pacer_.due_keys(loop_.now())) note_change(key);
   node_call_ = cluster_.call({.target = std::string(consul::agents::kHeartbeatPath),
                               .token = settings_.token,
                               .body = [this] { return heartbeat_body(); },
@@ -203,9 +245,12 @@ std::string Publisher::heartbeat_body() {
   body["FormerAddress"] = claimed_address_;
   body["Defers"] = !is_deferred_ || !has_tried_all();
   if (!settings_.meta.empty()) body["Meta"] = settings_.meta;
+  if (!settings_.tagged_addresses.empty()) {
+    body["TaggedAddresses"] = completed(settings_.tagged_addresses, address);
+  }
   LocalKeys& keys = registrations_.keys();
   if (const client::Record* node = keys.registry().string_at(keys.node_key())) {
-    describe_node(*node, body);
+    describe_node(*node, pacer_.outputs_of(keys.node_key()), body);
   }
   beat_began_at_ = changes_;
   return consul::text_of(body);
@@ -226,6 +271,7 @@ void Publisher::on_beaten(const Reply& reply) {
     return on_progress();
   }
   take_node(fields);
+  learn_members(reply, fields);
   report("");
   if (fields.flag("IsWhole")) {
     if (!fields.flag("IsDeferred")) node_published_at_ = beat_began_at_;
@@ -260,6 +306,17 @@ void Publisher::part_from_twin() {
                                           : consul::agents::machine_host_name());
 }
 
+void Publisher::learn_members(const Reply& reply, const Fields& fields) {
+  SavedState& state = registrations_.state();
+  Members& members = cluster_.members();
+  if (members.learn({reply.member, reply.peer, fields.text("Member"), fields.texts("Members")},
+                    state.node_id, loop_.now())) {
+    state.members = members.learned();
+    registrations_.save_soon();
+  }
+  cluster_.rebalance();
+}
+
 void Publisher::take_node(const Fields& reply) {
   SavedState& state = registrations_.state();
   claimed_address_ = state.address;
@@ -273,6 +330,7 @@ void Publisher::take_node(const Fields& reply) {
   const std::string datacenter = reply.text("Datacenter");
   if (std::exchange(state.datacenter, datacenter) != datacenter) registrations_.save_soon();
   if (std::exchange(has_node_, true)) return;
+  on_former_nodes(reply.texts("FormerNodes"));
   if (!settings_.datacenter.empty() && settings_.datacenter != datacenter) {
     log_warning("the files name the datacenter {}, but the cluster's consul.datacenter is {}",
                 settings_.datacenter, datacenter);
@@ -304,10 +362,7 @@ void Publisher::compare(const Json* instances) {
     item.is_published = instances == nullptr || matches;
     item.is_published ? void(unpublished_.erase(key)) : void(unpublished_.insert(key));
     const bool is_gone = item.is_published && !item.wanted && !on_left_;
-    SavedState& state = registrations_.state();
-    if (is_gone && state.tokens.erase(key) + state.unconfirmed.erase(key) > 0) {
-      registrations_.save_soon();
-    }
+    if (is_gone) registrations_.forget(key);
     each = is_gone ? items_.erase(each) : std::next(each);
   }
 }

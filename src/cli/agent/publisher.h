@@ -10,6 +10,7 @@
 #include <string>
 
 #include "cli/agent/cluster.h"
+#include "cli/agent/output_pacer.h"
 #include "cli/agent/registrations.h"
 #include "frontend/consul/json.h"
 
@@ -21,6 +22,8 @@ struct NodeSettings {
   std::string address;   // empty: that of its connections
   std::string datacenter;
   std::map<std::string, std::string> meta;
+  std::map<std::string, std::string> tagged_addresses;
+  AgentFiles::Outputs outputs;
   std::optional<consul::Token> token;  // replaces the agent's login
 };
 
@@ -31,6 +34,7 @@ class Publisher {
   void configure(NodeSettings settings);
   // The node has its final name, and is this agent's.
   bool has_node() const { return has_node_; }
+  const std::optional<consul::Token>& token() const { return settings_.token; }
   // Nothing while the cluster is expected to get the record soon. Otherwise the cluster's refusal,
   // or an empty text.
   std::optional<std::string> outcome_of(const std::string& key) const;
@@ -39,6 +43,8 @@ class Publisher {
 
   // Called when has_node() or an outcome may have changed.
   std::function<void()> on_progress = [] {};
+  // Gets the other nodes that have this agent's id, when it has got its node.
+  std::function<void(std::vector<std::string> names)> on_former_nodes = [](const auto&) {};
 
  private:
   struct Item {
@@ -50,11 +56,17 @@ class Publisher {
     Monotonic retry_at{0};
     std::string refusal{};
     std::shared_ptr<Cluster::Call> call{};
+    // With enable_tag_override, the catalog's tags count until the agent's own have changed.
+    std::optional<uint64_t> own_tags{};  // a hash
+    bool has_new_tags = false;
+    consul::Json catalog_tags = nullptr;
   };
 
   void note_change(const std::string& key);
+  void note_change_of_node(const client::Record* node);
   void note_change_of_all();
-  std::optional<uint64_t> describe(const std::string& key, consul::Json& body);
+  static void note_tags(const client::Record* instance, Item& item);
+  std::optional<uint64_t> describe(const std::string& key, const Item& item, consul::Json& body);
   void publish_due();
   bool has_tried_all() const;
   void publish(const std::string& key, Item& item);
@@ -63,6 +75,7 @@ class Publisher {
   std::string heartbeat_body();
   void on_beaten(const Reply& reply);
   void part_from_twin();
+  void learn_members(const Reply& reply, const consul::Fields& fields);
   void take_node(const consul::Fields& reply);
   void compare(const consul::Json* instances);
   void report(const std::string& problem);
@@ -72,10 +85,12 @@ class Publisher {
   Cluster& cluster_;
   Registrations& registrations_;
   NodeSettings settings_;
+  OutputPacer pacer_;
   client::ByName<Item> items_;
   std::set<std::string> unpublished_;
   size_t publishing_ = 0;
   uint64_t changes_ = 0;
+  std::optional<uint64_t> node_fingerprint_;
   uint64_t node_changed_at_ = 0;
   uint64_t beat_began_at_ = 0;  // in `changes_`
   uint64_t node_published_at_ = 0;

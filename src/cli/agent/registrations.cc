@@ -5,6 +5,7 @@
 
 #include "base/logger.h"
 #include "base/parse_number.h"
+#include "cli/agent/published_form.h"
 
 namespace kvorum::cli::agent {
 
@@ -54,7 +55,7 @@ void Registrations::restart_probes() {
   std::vector<std::string> states;
   for (const client::Record* record : keys().registry().under(LocalKeys::kPrefix)) {
     for (const client::RecordCheck& check : record->checks) {
-      if (check.is_probe) states.push_back(record->key_of(check.leaf));
+      if (is_run_by_agent(check)) states.push_back(record->key_of(check.leaf));
     }
   }
   for (const std::string& key : states)
@@ -76,35 +77,47 @@ void Registrations::build(const std::string& node,
   keys().on_change = [this](const client::Change& change) {
     model_->checks->apply(change);
     changed_.insert(record_key_of(change.item.first));
+    if (change.kind == client::Change::Kind::kRemove)
+      note_unsaved(change.item.first, kSaveOfChange);
   };
 }
 
 void Registrations::rename(const std::string& node) {
   const std::string old_key = keys().node_key();
   const std::string new_key = keys().registry().layout().node_key(node);
+  const auto moved = [&](const std::string& key) {
+    if (record_key_of(key) != old_key) return std::string(key);
+    if (key == old_key) return std::string(new_key);
+    return client::state_key(new_key, LocalKeys::kPrefix.size(), key.substr(key.rfind('/') + 1));
+  };
   client::ByName<LocalKeys::Entry> entries;
-  for (const auto& [key, entry] : keys().entries()) {
-    std::string moved = key;
-    if (key == old_key) {
-      moved = new_key;
-    } else if (record_key_of(key) == old_key) {
-      moved = client::state_key(new_key, LocalKeys::kPrefix.size(), key.substr(key.rfind('/') + 1));
-    }
-    entries[moved] = entry;
-  }
+  for (const auto& [key, entry] : keys().entries()) entries[moved(key)] = entry;
+  for (const auto& [key, token] : std::exchange(state_.tokens, {}))
+    state_.tokens[moved(key)] = token;
   state_.node_name = node;
   build(node, entries);
+  derive_states({old_key, new_key});
   save_soon();
 }
 
 void Registrations::run(const consul::registry::Plan& plan) {
-  keys().run(plan, loop_.now());
   const auto since_saved = std::chrono::duration_cast<milliseconds>(loop_.now() - saved_at_);
   for (const auto* commands : {&plan.commands, &plan.restarts}) {
     for (const client::Request& command : *commands) {
-      save_within(std::max(save_pause_for(command) - since_saved, milliseconds(0)));
+      const auto before = keys().entries().find(command[1]);
+      const bool renews = command.size() > 3 && before != keys().entries().end() &&
+                          before->second.value == command[2];
+      note_unsaved(command[1],
+                   renews ? std::max(save_pause_for(command) - since_saved, milliseconds(0))
+                          : kSaveOfChange);
     }
   }
+  keys().run(plan, loop_.now());
+  commit();
+}
+
+void Registrations::set_states(const std::vector<std::pair<std::string, std::string>>& states) {
+  for (const auto& [key, state] : states) keys().set(key, {state});
   commit();
 }
 
@@ -118,8 +131,24 @@ void Registrations::set_token(const std::string& key, std::optional<consul::Toke
   if (token_of(key) == token) return;
   state_.tokens.erase(key);
   if (token) state_.tokens[key] = token == default_token ? consul::Token() : std::move(*token);
+  note_unsaved(key, kSaveOfChange);
   changed_.insert(key);
   commit();
+}
+
+void Registrations::set_alias_token(const std::string& state_key, const consul::Token& token) {
+  state_.tokens[state_key] = token == default_token ? consul::Token() : token;
+  note_unsaved(state_key, {});
+}
+
+void Registrations::set_unconfirmed(const std::string& key, bool is_unconfirmed) {
+  auto& all = state_.unconfirmed;
+  if (is_unconfirmed ? all.insert(key).second : all.erase(key) > 0) note_unsaved(key, {});
+}
+
+void Registrations::forget(const std::string& key) {
+  if (state_.tokens.erase(key) > 0) note_unsaved(key, {});
+  set_unconfirmed(key, false);
 }
 
 bool Registrations::remove_unconfirmed(const std::string& key,
@@ -130,17 +159,25 @@ bool Registrations::remove_unconfirmed(const std::string& key,
   }
   consul::registry::Edit edit(keys().registry());
   edit.remove(*record);
-  state_.unconfirmed.erase(key);
+  set_unconfirmed(key, false);
   run(edit.finish().value_or(consul::registry::Plan()));
   return true;
 }
 
+// A state that is derived may lead to another. The bound is for checks that follow each other.
 void Registrations::commit() {
+  constexpr int kRoundsMax = 16;
   model_->checks->commit();
-  if (changed_.empty()) return;
-  save_within(kSaveOfChange);
+  if (changed_.empty() || std::exchange(is_committing_, true)) return;
+  std::set<std::string> all;
+  for (int round = 0; !changed_.empty(); ++round) {
+    std::set<std::string> keys = std::exchange(changed_, {});
+    if (round < kRoundsMax) derive_states(keys);
+    all.merge(keys);
+  }
+  is_committing_ = false;
   wake_timer_.once({});
-  for (const std::string& key : std::exchange(changed_, {})) on_change(key);
+  for (const std::string& key : all) on_change(key);
 }
 
 void Registrations::wake(std::string_view topic) {
@@ -154,28 +191,51 @@ void Registrations::save_within(milliseconds delay) {
   save_timer_.once(delay);
 }
 
-void Registrations::save_soon(Saved done) {
-  if (done) saving_.push_back(std::move(done));
+void Registrations::note_unsaved(const std::string& key, milliseconds delay) {
+  unsaved_.insert(key);
+  save_within(delay);
+}
+
+void Registrations::save_soon() {
+  must_save_all_ = true;
   save_within({});
 }
 
+void Registrations::when_saved(Saved done) {
+  saving_.push_back(std::move(done));
+  save_within({});
+}
+
+SavedState::Key Registrations::saved_form(const LocalKeys::Entry& entry) const {
+  if (entry.deadline == Monotonic::max()) return {entry.value, 0};
+  const auto left = std::max<int64_t>((entry.deadline - clock_.monotonic()) / milliseconds(1), 0);
+  return {entry.value, clock_.wall_ms() + static_cast<UnixMillis>(left)};
+}
+
 Status Registrations::save() {
-  const Monotonic now = clock_.monotonic();
-  const UnixMillis wall_ms = clock_.wall_ms();
-  for (const auto& [key, entry] : keys().entries()) {
-    const auto left = std::max<int64_t>((entry.deadline - now) / milliseconds(1), 0);
-    state_.keys[key] = {entry.value, entry.deadline == Monotonic::max()
-                                         ? 0
-                                         : wall_ms + static_cast<UnixMillis>(left)};
-  }
+  for (const auto& [key, entry] : keys().entries()) state_.keys[key] = saved_form(entry);
   Status saved = folder_.save(state_);
+  state_.keys.clear();
+  unsaved_.clear();
+  must_save_all_ = false;
+  return saved;
+}
+
+// After a failure, the folder asks for the whole state.
+Status Registrations::save_changes() {
+  if (unsaved_.empty()) return ok();
+  for (const std::string& key : unsaved_) {
+    const auto entry = keys().entries().find(key);
+    if (entry != keys().entries().end()) state_.keys[key] = saved_form(entry->second);
+  }
+  Status saved = folder_.append(state_, std::exchange(unsaved_, {}));
   state_.keys.clear();
   return saved;
 }
 
 void Registrations::on_save_due() {
   save_at_ = Monotonic::max();
-  const Status saved = save();
+  const Status saved = must_save_all_ || !folder_.may_append() ? save() : save_changes();
   saved_at_ = loop_.now();
   if (!saved) save_within(kSavePauseMax);
   if (!std::exchange(has_failed_to_save_, !saved) && !saved) {

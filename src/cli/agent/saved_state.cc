@@ -2,13 +2,17 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <iomanip>
 #include <iterator>
+#include <utility>
 
+#include "base/file_text.h"
 #include "base/replace_file.h"
 #include "cli/agent/local_keys.h"
 #include "frontend/consul/json.h"
@@ -23,13 +27,25 @@ using consul::Fields;
 using consul::Json;
 
 constexpr uint64_t kStateFormat = 1;
+constexpr uint64_t kDeadlineMax = uint64_t{1} << 42;
+// The changes may take as much as the whole state, or this.
+constexpr size_t kChangesBytesMin = 64 << 10;
 
 // Passwords need not be UTF-8.
 std::string text_of(const consul::Token& token) {
   return token.given ? "Basic " + net::encode_base64(token.user + ":" + token.password) : "";
 }
 
-Result<SavedState> parse_state(std::string_view text) {
+consul::Token saved_token_in(const Fields& entry) {
+  const auto login = http::parse_basic(entry.text("Authorization"));
+  return login ? consul::Token{login->user, login->password, true} : consul::Token();
+}
+
+SavedState::Key saved_key_in(const Fields& entry) {
+  return {entry.text("Value"), entry.number("Deadline", kDeadlineMax).value_or(0)};
+}
+
+Result<SavedState> parse_whole(std::string_view text) {
   const Result<Json> json = consul::parse_json(text);
   if (!json) return fail("it is not JSON");
   std::string error;
@@ -38,6 +54,9 @@ Result<SavedState> parse_state(std::string_view text) {
   SavedState state;
   state.node_id = fields.text("NodeId");
   state.node_name = fields.text("NodeName");
+  state.is_name_given = fields.flag("IsNameGiven");
+  state.members = fields.texts("Members");
+  state.given_members = fields.text("GivenMembers");
   state.address = fields.text("Address");
   state.datacenter = fields.text("Datacenter");
   if (fields.find("IsClusterOpen") != nullptr) state.is_cluster_open = fields.flag("IsClusterOpen");
@@ -53,14 +72,35 @@ Result<SavedState> parse_state(std::string_view text) {
     }
   };
   for_each_in("Keys", [&](const std::string& key, const Fields& entry) {
-    constexpr uint64_t kDeadlineMax = uint64_t{1} << 42;
-    state.keys[key] = {entry.text("Value"), entry.number("Deadline", kDeadlineMax).value_or(0)};
+    state.keys[key] = saved_key_in(entry);
   });
   for_each_in("Tokens", [&](const std::string& key, const Fields& entry) {
-    const auto login = http::parse_basic(entry.text("Authorization"));
-    state.tokens[key] = login ? consul::Token{login->user, login->password, true} : consul::Token();
+    state.tokens[key] = saved_token_in(entry);
   });
   if (!error.empty()) return fail("a member has the wrong type");
+  return state;
+}
+
+Result<SavedState> parse_state(std::string_view text) {
+  Result<SavedState> state = parse_whole(take_line(text));
+  while (state && !text.empty()) {
+    const Result<Json> changes = consul::parse_json(take_line(text));
+    // A crash may tear the last line, which no caller was told of.
+    if (!changes && text.empty()) break;
+    if (!changes || !changes->is_object()) return fail("a line of changes is damaged");
+    std::string error;
+    for (const auto& [key, value] : changes->items()) {
+      if (!key.starts_with(LocalKeys::kPrefix)) return fail("a line of changes is damaged");
+      const Fields entry(value, error);
+      state->keys.erase(key);
+      state->tokens.erase(key);
+      state->unconfirmed.erase(key);
+      if (entry.find("Value") != nullptr) state->keys[key] = saved_key_in(entry);
+      if (entry.find("Authorization") != nullptr) state->tokens[key] = saved_token_in(entry);
+      if (entry.flag("Unconfirmed")) state->unconfirmed.insert(key);
+    }
+    if (!error.empty()) return fail("a member has the wrong type");
+  }
   return state;
 }
 
@@ -104,14 +144,12 @@ Result<SavedState> StateFolder::load() const {
               file_, state.error().message);
 }
 
-Status StateFolder::save(const SavedState& state) const {
-  Json json{{"format", kStateFormat},
-            {"node_id", state.node_id},
-            {"node_name", state.node_name},
-            {"address", state.address},
-            {"datacenter", state.datacenter},
-            {"unconfirmed", state.unconfirmed},
-            {"file_services", state.file_services},
+Status StateFolder::save(const SavedState& state) {
+  Json json{{"format", kStateFormat},           {"node_id", state.node_id},
+            {"node_name", state.node_name},     {"is_name_given", state.is_name_given},
+            {"members", state.members},         {"given_members", state.given_members},
+            {"address", state.address},         {"datacenter", state.datacenter},
+            {"unconfirmed", state.unconfirmed}, {"file_services", state.file_services},
             {"file_checks", state.file_checks}};
   if (state.is_cluster_open) json["is_cluster_open"] = *state.is_cluster_open;
   // A tree of all keys would take several times their memory.
@@ -132,7 +170,33 @@ Status StateFolder::save(const SavedState& state) const {
     begin_member(key);
     text += fmt::format(R"(:{{"authorization":"{}"}})", text_of(token));
   }
-  return replace_file(file_, text += "}}\n");
+  Status saved = replace_file(file_, text += "}}\n");
+  room_bytes_ = saved ? std::max(text.size(), kChangesBytesMin) : 0;
+  return saved;
+}
+
+Status StateFolder::append(const SavedState& state, const std::set<std::string>& keys) {
+  Json changes = Json::object();
+  for (const std::string& key : keys) {
+    Json& entry = changes[key] = Json::object();
+    if (const auto saved = state.keys.find(key); saved != state.keys.end()) {
+      entry = {{"value", saved->second.value}, {"deadline", saved->second.deadline}};
+    }
+    if (const auto token = state.tokens.find(key); token != state.tokens.end()) {
+      entry["authorization"] = text_of(token->second);
+    }
+    if (state.unconfirmed.contains(key)) entry["unconfirmed"] = true;
+  }
+  const std::string line = consul::text_of(changes) + '\n';
+  const size_t room_bytes = std::exchange(room_bytes_, 0);
+  const net::Fd file(::open(file_.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
+  if (file.valid()) errno = ENOSPC;  // a short write sets none
+  if (!file.valid() || ::write(file.get(), line.data(), line.size()) != std::ssize(line) ||
+      ::fdatasync(file.get()) != 0) {
+    return fail("cannot write {}: {}", file_, net::errno_text(errno));
+  }
+  room_bytes_ = room_bytes - std::min(room_bytes, line.size());
+  return ok();
 }
 
 }  // namespace kvorum::cli::agent

@@ -68,6 +68,8 @@ class Backend {
   // The reply to the DNS query of an agent. The error is the body of a reply with status 400.
   virtual Result<std::string> answer_dns(const Request& request,
                                          FunctionRef<bool(const client::Record&)> may_see) = 0;
+  // Whether every member reads the record of a node that is larger than an instance may be.
+  virtual bool has_large_nodes() const = 0;
   virtual bool leads() const = 0;
   virtual bool knows_leader() const = 0;
   // It has been without a leader for longer than an election takes.

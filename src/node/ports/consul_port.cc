@@ -164,6 +164,11 @@ Result<std::string> ConsulPort::answer_dns(const consul::Request& request,
   return domain_->answer(request.body, limit, registry_, *options, may_see);
 }
 
+// They came with the same release as the own keys.
+bool ConsulPort::has_large_nodes() const {
+  return node_.state.feature_level.load().has_own_keys();
+}
+
 bool ConsulPort::leads() const {
   return node_.state.leader.load();
 }

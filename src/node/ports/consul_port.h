@@ -46,6 +46,7 @@ class ConsulPort final : private consul::Backend {
   consul::Member self() const override;
   Result<std::string> answer_dns(const consul::Request& request,
                                  FunctionRef<bool(const client::Record&)> may_see) override;
+  bool has_large_nodes() const override;
   bool leads() const override;
   bool knows_leader() const override;
   bool is_cut_off() const override;

@@ -17,7 +17,7 @@ bool is_agent_file(std::string_view name) {
   return name.ends_with(".json") || name.ends_with(".hcl");
 }
 
-Result<std::vector<std::string>> files_at(const std::string& path,
+Result<std::vector<std::string>> files_at(const std::string& path, bool takes_all,
                                           std::vector<std::string>& warnings) {
   std::error_code error;
   const bool is_folder = std::filesystem::is_directory(path, error);
@@ -27,16 +27,16 @@ Result<std::vector<std::string>> files_at(const std::string& path,
     for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
       const std::string name = entry->path().string();
       std::error_code reported_when_read;
-      if (!is_agent_file(lower_case(name)) || entry->is_directory(reported_when_read)) continue;
-      if (is_agent_file(name)) {
+      if (entry->is_directory(reported_when_read)) continue;
+      if (takes_all || is_agent_file(name)) {
         files.push_back(name);
-      } else {
+      } else if (is_agent_file(lower_case(name))) {
         warnings.push_back(name + ": the file is ignored: its ending is not in lower case");
       }
     }
   }
   if (error) return fail("{}: {}", path, error.message());
-  if (!is_folder && !is_agent_file(path)) {
+  if (!is_folder && !takes_all && !is_agent_file(path)) {
     return fail("{}: its format is unknown; end its name with .json or .hcl", path);
   }
   if (!is_folder) files.push_back(path);
@@ -44,33 +44,44 @@ Result<std::vector<std::string>> files_at(const std::string& path,
   return files;
 }
 
-Status add_file(const std::string& file, Merged& merged, AgentFiles& files) {
-  const Result<std::string> text = config::read_file(file);
-  if (!text) return tl::unexpected(text.error());
-  if (without_blanks(*text).empty()) files.warnings.push_back(file + ": the file is empty");
-  const Result<Json> settings =
-      parse_file(file, *text, file.ends_with(".hcl") ? Notation::kHcl : Notation::kJson);
+Status add_text(const std::string& source, std::string_view text, Notation notation, Merged& merged,
+                AgentFiles& files) {
+  const Result<Json> settings = parse_file(source, text, notation);
   if (!settings) return tl::unexpected(settings.error());
-  return merged.add(file, *settings, files.warnings).and_then([&] {
-    return add_registrations(file, *settings, files);
+  return merged.add(source, *settings, files.warnings).and_then([&] {
+    return add_registrations(source, *settings, files);
   });
+}
+
+Status add_sources(const CommandLine& line, Merged& merged, AgentFiles& files) {
+  for (const std::string& path : line.paths) {
+    const auto found = files_at(path, line.notation.has_value(), files.warnings);
+    if (!found) return tl::unexpected(found.error());
+    for (const std::string& file : *found) {
+      const Result<std::string> text = config::read_file(file);
+      if (!text) return tl::unexpected(text.error());
+      if (without_blanks(*text).empty()) files.warnings.push_back(file + ": the file is empty");
+      const Notation notation =
+          line.notation.value_or(file.ends_with(".hcl") ? Notation::kHcl : Notation::kJson);
+      if (Status added = add_text(file, *text, notation, merged, files); !added) return added;
+    }
+  }
+  if (Status added = merged.add(kCommandLine, line.settings, files.warnings); !added) return added;
+  for (const std::string& text : line.hcl) {
+    if (Status added = add_text("-hcl", text, Notation::kHcl, merged, files); !added) return added;
+  }
+  return ok();
 }
 
 }  // namespace
 
-Result<AgentFiles> load_agent_files(const std::vector<std::string>& files_and_folders) {
+Result<AgentFiles> load_agent_files(const CommandLine& line) {
   AgentFiles files;
+  files.warnings = line.warnings;
   Merged merged;
-  for (const std::string& path : files_and_folders) {
-    const auto found = files_at(path, files.warnings);
-    if (!found) return tl::unexpected(found.error());
-    for (const std::string& file : *found) {
-      if (const Status added = add_file(file, merged, files); !added) {
-        return tl::unexpected(added.error());
-      }
-    }
-  }
-  return read_meaning(merged, machine_interfaces, files).map([&] { return std::move(files); });
+  return add_sources(line, merged, files)
+      .and_then([&] { return read_meaning(merged, machine_interfaces, files); })
+      .map([&] { return std::move(files); });
 }
 
 }  // namespace kvorum::cli::agent

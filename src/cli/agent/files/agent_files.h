@@ -5,11 +5,16 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
+#include "cli/agent/files/command_line.h"
+#include "config/config.h"
 #include "net/address.h"
+#include "net/ip_network.h"
 
 namespace kvorum::cli::agent {
 
@@ -33,10 +38,41 @@ struct AgentFiles {
     bool enable_truncate = false;
     uint32_t udp_answer_limit = 3;
     uint32_t a_record_limit = 0;  // 0: none
+    std::chrono::milliseconds recursor_timeout{2000};
+    bool shuffles_recursors = false;
+    bool adds_node_meta = true;
+    uint32_t soa_refresh_s = 3600;
+    uint32_t soa_retry_s = 600;
+    uint32_t soa_expire_s = 86'400;
+    uint32_t soa_min_ttl_s = 0;
+  };
+
+  struct Listeners {
+    std::vector<net::Address> addresses;  // empty if the port is off
+    bool takes_both_families = true;      // on 0.0.0.0 and on ::
+  };
+
+  struct UnixSockets {
+    std::string user;
+    std::string group;
+    std::optional<uint32_t> mode;
+  };
+
+  struct Http {
+    std::vector<std::string> blocked_paths;  // prefixes
+    std::vector<net::IpNetwork> writers;     // empty: all
+    std::map<std::string, std::string> headers;
+  };
+
+  // What the catalog gets of the checks' outputs.
+  struct Outputs {
+    std::chrono::milliseconds update_interval = std::chrono::minutes(5);
+    uint32_t bytes_max = UINT32_MAX;
   };
 
   struct Definition {
     std::string file;
+    std::string service_id;  // empty for a check of the node
     std::string token;
     std::string body;  // JSON, as for PUT /v1/agent/service/register or /v1/agent/check/register
   };
@@ -47,25 +83,33 @@ struct AgentFiles {
   std::string data_dir;
   std::string advertise_address;  // an IP address, without brackets
   std::map<std::string, std::string> node_meta;
-  // Where to listen. Empty if the files turn that port off. Only HTTP may have unix sockets.
-  std::vector<net::Address> http_addresses{{"127.0.0.1", 8500, {}}};
-  std::vector<net::Address> dns_addresses{{"127.0.0.1", 8600, {}}};
+  std::map<std::string, std::string> tagged_addresses;  // besides those that follow from the above
+  Listeners http_listeners{{{"127.0.0.1", 8500, {}}}};  // only these may be unix sockets
+  Listeners dns_listeners{{{"127.0.0.1", 8600, {}}}};
+  UnixSockets unix_sockets;
+  Http http;
   std::vector<std::string> join_hosts;  // without ports and brackets
   Tokens tokens;
   bool enables_scripts = false;  // for the checks in these files, never for requests
-  bool leave_on_terminate = true;
+  Outputs outputs;
+  bool leaves_on_terminate = true;
+  bool leaves_on_interrupt = true;
   // The caller must refuse to start unless the cluster, and its connection to it, honour these two.
   bool denies_by_default = false;
   bool requires_tls_to_servers = false;
+  bool denies_without_cluster = false;
   std::string ca_file;  // of the servers' certificates
+  Config::Log log;
+  std::string pid_file;
   Dns dns;
   std::vector<Definition> services;
   std::vector<Definition> checks;
+  std::set<std::string> proxies;      // the ids of the services that were left out
   std::vector<std::string> warnings;  // each begins with the name of a file
 };
 
-// Reads the files in the given order. A folder stands for its .json and .hcl files in the order of
-// their names. Errors begin with the name of a file, and say what to do.
-Result<AgentFiles> load_agent_files(const std::vector<std::string>& files_and_folders);
+// A folder stands for its .json and .hcl files in the order of their names. Errors begin with the
+// name of a file, and say what to do.
+Result<AgentFiles> load_agent_files(const CommandLine& line);
 
 }  // namespace kvorum::cli::agent

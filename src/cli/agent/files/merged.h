@@ -13,30 +13,33 @@ namespace kvorum::cli::agent {
 
 class Merged {
  public:
-  // Warns of each setting that nobody will ask for. Skips services and checks.
-  Status add(const std::string& file, const Json& settings, std::vector<std::string>& warnings);
+  // Warns of each setting that is not read. Skips services and checks.
+  Status add(std::string_view source, const Json& settings, std::vector<std::string>& warnings);
 
-  // `names` are separated by spaces, and the first one that is set counts. The value has the shape
-  // that the table in merged.cc gives it; null if none is set.
-  const Json& value(std::string_view names) const;
-  std::string text(std::string_view names) const;
-  bool flag(std::string_view names, bool otherwise = false) const;
-  uint16_t number(std::string_view names, uint16_t otherwise) const;
-  // "file: name", to begin a message. One of `names` must be set.
-  std::string origin(std::string_view names) const;
+  // `name` is the first spelling in a row of settings.h, and the value has that row's shape. Null
+  // if it is not given.
+  const Json& value(std::string_view name) const { return find(name).value; }
+  std::string text(std::string_view name) const { return get<std::string>(name, ""); }
+  bool flag(std::string_view name, bool otherwise = false) const { return get(name, otherwise); }
+  template <class T>
+  T get(std::string_view name, T otherwise) const {
+    return value(name).is_null() ? otherwise : value(name).template get<T>();
+  }
+  // "file: name", to begin a message. The setting must be given.
+  const std::string& origin(std::string_view name) const { return find(name).origin; }
 
  private:
-  struct Setting {
+  struct Given {
     Json value = Json::value_t::null;
     std::string origin;
   };
 
-  Status add_section(const std::string& file, const std::string& prefix, const Json& section,
+  Status add_section(std::string_view source, const std::string& prefix, const Json& section,
                      std::vector<std::string>& warnings);
-  const Setting& find(std::string_view names) const;
+  const Given& find(std::string_view name) const;
 
-  std::map<std::string, Setting> settings_;
-  Setting missing_;
+  std::map<std::string, Given, std::less<>> settings_;
+  Given missing_;
 };
 
 }  // namespace kvorum::cli::agent

@@ -1,47 +1,11 @@
 #include "cli/agent/files/registrations.h"
 
-#include <span>
-
-#include "base/letter_case.h"
-#include "base/split.h"
-#include "cli/agent/files/shapes.h"
+#include "cli/agent/files/settings.h"
 #include "cli/agent/files/words.h"
 
 namespace kvorum::cli::agent {
 
 namespace {
-
-// The API's names of the fields that have one shape.
-struct FieldGroup {
-  Shape shape;
-  std::string_view names;
-};
-
-// Those that the API refuses are here too. Leaving them out would hide a failure, or publish a
-// service in the wrong place.
-constexpr FieldGroup kServiceFields[] = {
-    {Shape::kText, "ID Name Address Token Kind Namespace Partition SocketPath"},
-    {Shape::kCount, "Port"},
-    {Shape::kFlag, "EnableTagOverride"},
-    {Shape::kTexts, "Tags"},
-    {Shape::kTextMap, "Meta"}};
-constexpr FieldGroup kCheckFields[] = {
-    {Shape::kText,
-     "ID CheckID Name Notes ServiceID Token Status HTTP Method Body TCP GRPC TLSServerName Script "
-     "DockerContainerID H2PING UDP OSService AliasNode AliasService"},
-    {Shape::kFlag, "TLSSkipVerify DisableRedirects GRPCUseTLS TCPUseTLS"},
-    {Shape::kCount, "SuccessBeforePassing FailuresBeforeWarning FailuresBeforeCritical"},
-    {Shape::kDuration, "Interval Timeout TTL DeregisterCriticalServiceAfter"},
-    {Shape::kTexts, "Args ScriptArgs"},
-    {Shape::kTextsMap, "Header"}};
-constexpr FieldGroup kWeightFields[] = {{Shape::kCount, "Passing Warning"}};
-constexpr FieldGroup kAddressFields[] = {{Shape::kText, "Address"}, {Shape::kCount, "Port"}};
-
-std::string bare_name(std::string_view name) {
-  std::string bare = lower_case(name);
-  std::erase(bare, '_');
-  return bare;
-}
 
 // Keeps the first error, and goes on with empty values.
 class Registrations {
@@ -73,61 +37,51 @@ class Registrations {
     return all;
   }
 
-  // The caller reads the fields that `nested` lists.
-  void copy_fields(const std::string& path, const Json& block, std::span<const FieldGroup> groups,
-                   std::string_view nested, Json& body) {
+  // The API takes the names of the table. The caller reads the fields that `nested` lists.
+  void copy_fields(const std::string& path, const Json& block, std::string_view nested,
+                   Json& body) {
     for (const auto& [key, value] : block.get_ref<const Json::object_t&>()) {
-      const std::string bare = bare_name(key);
-      if (value.is_null() || is_among(bare, nested)) continue;
-      const auto group = std::ranges::find_if(
-          groups, [&](const FieldGroup& each) { return is_among(bare, lower_case(each.names)); });
-      if (group == groups.end()) {
-        files_.warnings.push_back(
-            fmt::format("{}: {}.{} is ignored: kvorum has no such field", file_, path, key));
+      if (value.is_null() || is_among(bare_name(key), nested)) continue;
+      const std::string name = fmt::format("{}.{}", path, key);
+      const Setting* row = find_field(path, key);
+      if (row == nullptr || !row->is_read()) {
+        files_.warnings.push_back(warning_about(file_, name, row));
         continue;
       }
-      const std::vector<std::string> names = split<std::string>(group->names, " ");
-      Result<Json> field = shaped(fmt::format("{}.{}", path, key), value, group->shape);
-      if (field) body[*std::ranges::find(names, bare, lower_case)] = std::move(*field);
+      Result<Json> field = shaped(name, value, row->shape);
+      if (field) body[std::string(row->name().substr(path.size() + 1))] = std::move(*field);
       if (!field) reject(field.error());
     }
   }
 
-  Json check_in(const std::string& path, const Json& block) {
+  Json check_in(const Json& block) {
     Json body = Json::object();
-    copy_fields(path, block, kCheckFields, "", body);
+    copy_fields("check", block, "", body);
     return body;
   }
 
-  void add(std::vector<AgentFiles::Definition>& list, Json body) {
-    std::string token = body.value("Token", "");
-    body.erase("Token");
-    list.push_back({file_, std::move(token), body.dump()});
-  }
-
   void add_check(const Json& block) {
-    Json body = check_in("check", block);
-    if (body.value("Name", "").empty()) body["Name"] = body.value("ID", "");
-    if (body.value("Name", "").empty()) reject({"a check has neither name nor id; add one"});
-    add(files_.checks, std::move(body));
+    Json body = check_in(block);
+    if (body.value("name", "").empty()) body["name"] = body.value("id", "");
+    if (body.value("name", "").empty()) reject({"a check has neither name nor id; add one"});
+    files_.checks.push_back({file_, body.value("service_id", ""), "", body.dump()});
   }
 
   void add_service(const Json& block) {
     Json body = Json::object();
-    copy_fields("service", block, kServiceFields, "check checks weights taggedaddresses connect",
-                body);
-    const std::string name = body.value("Name", "");
+    copy_fields("service", block, "check checks weights taggedaddresses", body);
+    const std::string name = body.value("name", "");
     if (name.empty()) reject({R"(a service has no name; add name = "..." inside its braces)"});
-    const bool is_proxy = !body.value("Kind", "").empty() && body["Kind"] != "typical";
-    if (is_proxy || !blocks("service.", block, {"connect"}).empty()) {
+    const std::string id = body.value("id", "").empty() ? name : body.value("id", "");
+    if (!body.value("kind", "").empty() && body["kind"] != "typical") {
       files_.warnings.push_back(
-          fmt::format("{}: {} {} is ignored: kvorum has no service mesh", file_,
-                      is_proxy ? "the service" : "connect of the service", name));
+          fmt::format("{}: the service {} is ignored: kvorum has no service mesh", file_, name));
+      files_.proxies.insert(id);
+      return;
     }
-    if (is_proxy) return;
     for (const Json* weights : blocks("service.", block, {"weights"})) {
-      body.emplace("Weights", Json{{"Passing", 1}, {"Warning", 1}});
-      copy_fields("service.weights", *weights, kWeightFields, "", body["Weights"]);
+      body.emplace("weights", Json{{"passing", 1}, {"warning", 1}});
+      copy_fields("service.weights", *weights, "", body["weights"]);
     }
     for (const Json* tags : blocks("service.", block, {"taggedaddresses"})) {
       for (const auto& [tag, value] : tags->get_ref<const Json::object_t&>()) {
@@ -135,17 +89,16 @@ class Registrations {
         const auto parts = blocks_in(path, value);
         if (!parts) return reject(parts.error());
         for (const Json* part : *parts) {
-          copy_fields(path, *part, kAddressFields, "", body["TaggedAddresses"][tag]);
+          copy_fields("service.tagged_addresses", *part, "", body["tagged_addresses"][tag]);
         }
       }
     }
     for (const Json* each : blocks("service.", block, {"checks", "check"})) {
-      Json check = check_in("service.check", *each);
-      // As in Consul, the service's token counts.
-      check.erase("Token");
-      body["Checks"].push_back(std::move(check));
+      body["checks"].push_back(check_in(*each));
     }
-    add(files_.services, std::move(body));
+    std::string token = body.value("token", "");
+    body.erase("token");
+    files_.services.push_back({file_, id, std::move(token), body.dump()});
   }
 
   const std::string& file_;

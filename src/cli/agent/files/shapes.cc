@@ -28,13 +28,15 @@ Result<Json> shaped_map(std::string_view path, const Json& value, Shape of_value
   return shaped_as(std::move(map));
 }
 
-Result<Json> shaped_number(std::string_view path, const Json& value, bool may_be_negative) {
+Result<Json> shaped_number(std::string_view path, const Json& value, Shape shape) {
+  const bool may_be_negative = shape == Shape::kPort;
+  const uint32_t most = shape == Shape::kSize ? INT32_MAX : UINT16_MAX;
   const double number = value.is_number() ? value.get<double>() : NAN;
-  if (number == std::floor(number) && number <= UINT16_MAX && (number >= 0 || may_be_negative)) {
-    return shaped_as(static_cast<uint16_t>(std::max(number, 0.0)));
+  if (number == std::floor(number) && number <= most && (number >= 0 || may_be_negative)) {
+    return shaped_as(static_cast<uint32_t>(std::max(number, 0.0)));
   }
-  return fail("{} must be a whole number from {} to 65535, without quotes", path,
-              may_be_negative ? -1 : 0);
+  return fail("{} must be a whole number from {} to {}, without quotes", path,
+              may_be_negative ? -1 : 0, most);
 }
 
 }  // namespace
@@ -62,7 +64,8 @@ Result<Json> shaped(std::string_view path, const Json& value, Shape shape) {
       return must_be(value.is_boolean(), "true or false, without quotes");
     case Shape::kCount:
     case Shape::kPort:
-      return shaped_number(path, value, shape == Shape::kPort);
+    case Shape::kSize:
+      return shaped_number(path, value, shape);
     case Shape::kDuration:
       return must_be(is_text(value) && parse_duration(value.get<std::string>()),
                      R"(a duration such as "10s")");

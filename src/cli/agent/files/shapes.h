@@ -14,6 +14,7 @@ enum class Shape : uint8_t {
   kFlag,
   kCount,  // from 0 to 65535
   kPort,   // the same; a negative number becomes 0
+  kSize,   // from 0 to 2^31 - 1
   kDuration,
   kTexts,
   kTextMap,

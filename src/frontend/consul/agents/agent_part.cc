@@ -51,6 +51,16 @@ void take_checks(const Json* checks, const Fields& body, const client::RegistryN
   }
 }
 
+std::vector<std::string> former_nodes(const client::Registry& registry, const Claim& claim,
+                                      const Rights& rights) {
+  std::vector<std::string> names;
+  for (const auto& [name, node] : registry.nodes()) {
+    if (name == claim.name || !node.has_agent() || node.record->id != claim.id) continue;
+    if (node.record->port == 0 && rights.may_read(node.record->key)) names.push_back(name);
+  }
+  return names;
+}
+
 class AgentPart final : public Part {
  public:
   explicit AgentPart(Context& context) : context_(context) { timer_.every(kDepartedPeriod); }
@@ -156,13 +166,25 @@ void AgentPart::heartbeat(Exchange& exchange) const {
   draft.stored.clear();
   if (const Json* meta = fields.find("Meta")) draft.stored["meta"] = *meta;
   draft_claim(edit, layout_, claim);
+  if (const Json* tagged = fields.find("TaggedAddresses")) {
+    const auto is_text = [](const Json& each) { return each.is_string(); };
+    if (!tagged->is_object() || !std::all_of(tagged->begin(), tagged->end(), is_text)) {
+      fields.reject("TaggedAddresses", "an object of strings");
+    }
+    draft.stored["consul"]["tagged_addresses"] = *tagged;
+  }
   if (body.is_refused()) return;
   Json reply = heartbeat_reply(claim.name, digest);
+  if (!fields.flag("IsKnown"))
+    reply["FormerNodes"] = former_nodes(registry_, claim, exchange.rights());
   const bool is_deferred = fields.flag("Defers") && node != nullptr && node->has_agent() &&
                            !is_alive(*node) && reply.contains("Instances");
   if (is_deferred) reply["IsDeferred"] = true;
   Result<registry::Plan> plan =
       is_deferred ? edit.finish() : plan_heartbeat(edit, registry_, claim.name);
+  if (const Status fits = plan ? registry::check_sizes(*plan, context_.backend) : ok(); !fits) {
+    plan = tl::unexpected(fits.error());
+  }
   // The node's sessions must not end because its checks do not fit.
   if (!plan && node != nullptr && is_alive(*node)) {
     return exchange.call(
@@ -189,6 +211,10 @@ void AgentPart::renew(Exchange& exchange) const {
 Json AgentPart::heartbeat_reply(const std::string& node, std::optional<uint64_t> digest) const {
   Json reply{{"Node", node}, {"Datacenter", context_.config.consul.datacenter}};
   if (!digest) return reply;
+  for (const Member& member : context_.backend.members()) {
+    if (member.self) reply["Member"] = member.address.text();
+    if (member.nearby && !member.down) reply["Members"].push_back(member.address.text());
+  }
   reply["IsWhole"] = true;
   std::vector<std::pair<const Record*, uint64_t>> published;
   uint64_t sum = 0;
@@ -221,10 +247,15 @@ void AgentPart::publish(Exchange& exchange) const {
   if (body.is_refused()) return;
   const std::string key = layout_.instance_key(names[0], names[1], names[2]);
   registry::Edit edit(registry_);
+  Json reply = true;
   if (value != nullptr) {
     registry::Draft& draft = edit.draft(key);
     draft.stored = value->get<Json::object_t>();
     draft.stored.erase("checks");
+    if (fields.flag("KeepsTags") && draft.origin != nullptr) {
+      reply = {{"Tags", draft.origin->tags}};
+      set_tags(draft.stored, reply["Tags"]);
+    }
     take_checks(value->contains("checks") ? &value->at("checks") : nullptr, fields,
                 registry_.node(names[2]), draft);
   } else if (const Record* record = registry_.string_at(key); record && record->is_of_agent) {
@@ -234,7 +265,7 @@ void AgentPart::publish(Exchange& exchange) const {
   Result<registry::Plan> plan = edit.finish();
   if (!plan) return exchange.refuse(400, plan.error().message);
   registry::run_plan(exchange, layout_, std::move(*plan),
-                     [&exchange] { exchange.reply_json("true"); });
+                     [&exchange, text = text_of(reply)] { exchange.reply_json(text); });
 }
 
 // A plan that fails is made again at the next look.

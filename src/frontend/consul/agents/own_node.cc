@@ -16,6 +16,25 @@ bool is_on_loopback(const net::Address& address) {
   return host.empty() || net::is_loopback_host(host) || host == "0.0.0.0" || host == "::";
 }
 
+// After a change of consul.agent_name. Only the cluster has a member's registrations.
+void move_former_nodes(registry::Edit& edit, const client::Registry& registry, const Claim& claim) {
+  const client::RegistryLayout& layout = registry.layout();
+  for (const auto& [name, server] : registry.servers()) {
+    const client::RegistryNode& node = *registry.node(name);
+    if (name == claim.name || !node.has_agent() || node.record->id != claim.id ||
+        node.address() != claim.address) {
+      continue;
+    }
+    edit.remove(*node.record);
+    edit.draft(layout.node_key(claim.name), node.record);
+    for (const auto& [id, instance] : node.instances) {
+      if (!instance->is_of_agent) continue;
+      edit.remove(*instance);
+      edit.draft(layout.instance_key(instance->service, id, claim.name), instance);
+    }
+  }
+}
+
 }  // namespace
 
 std::string node_id_of(const Member& member) {
@@ -94,7 +113,10 @@ void OwnNode::beat() {
   Claim claim = wanted();
   claim.name = last_name_ = name();
   registry::Edit edit(context_.registry);
-  if (!claim.name.empty()) draft_claim(edit, layout, claim);
+  if (!claim.name.empty()) {
+    move_former_nodes(edit, context_.registry, claim);
+    draft_claim(edit, layout, claim);
+  }
   // Without these networks, no probe would ever replace the state.
   if (!context_.config.services.check_networks.empty()) {
     restart_probes_if_failed(edit, context_.registry, claim.name);

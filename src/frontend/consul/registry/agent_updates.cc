@@ -29,6 +29,7 @@ class AgentUpdate : public Update {
   }
   void refuse_if_elsewhere(RecordsById Node::*list, std::string_view what);
   const Record* former_instance(const ServiceDefinition& service) const;
+  void add_check(const Fields& body);
   void report(const client::CheckState& state);
   std::optional<std::string> maintenance_reason();
 };
@@ -88,8 +89,15 @@ void AgentUpdate::deregister_service() {
 
 // Checks
 
+// One by one, each check of a node would rewrite all the others.
 void AgentUpdate::register_check() {
-  CheckDefinition check = definitions_.agent_check(body_);
+  const Json* list = definitions_.rules.is_file ? body_.find("Checks") : nullptr;
+  if (list == nullptr) return add_check(body_);
+  for (const Json& body : *list) add_check({body, refusal_.message});
+}
+
+void AgentUpdate::add_check(const Fields& body) {
+  CheckDefinition check = definitions_.agent_check(body);
   const Node* home = caller_.own_node_with(&Node::instances, check.service_id);
   // A check of a node stays there, or its old copy would fail for lack of reports.
   for (const Node* node : caller_.own_nodes()) {

@@ -1,6 +1,7 @@
 #include "frontend/consul/registry/definitions.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/letter_case.h"
 #include "client/check_address.h"
@@ -21,8 +22,8 @@ constexpr uint64_t kDeregisterMsMin = 60'000;
 constexpr uint64_t kTimeoutMsDefault = 10'000;
 constexpr uint64_t kScriptTimeoutMsDefault = 30'000;
 
-constexpr std::string_view kUnsupportedChecks[] = {
-    "Script", "DockerContainerID", "H2PING", "UDP", "OSService", "AliasNode", "AliasService"};
+constexpr std::string_view kUnsupportedChecks[] = {"DockerContainerID", "H2PING", "UDP",
+                                                   "OSService"};
 
 // Clients send the fields that they do not use as empty values.
 bool is_given(const Json* value) {
@@ -80,6 +81,19 @@ std::vector<std::string> script_in(const Fields& fields) {
   return words.empty() ? fields.texts("ScriptArgs") : words;
 }
 
+// Of a check that cannot run, as Consul shows it.
+std::string_view type_in(const Fields& fields) {
+  constexpr std::pair<std::string_view, std::string_view> kTypes[] = {
+      {"HTTP", "http"},           {"TCP", "tcp"},
+      {"GRPC", "grpc"},           {"DockerContainerID", "docker"},
+      {"H2PING", "h2ping"},       {"UDP", "udp"},
+      {"OSService", "os_service"}};
+  for (const auto& [field, type] : kTypes) {
+    if (is_given(fields.find(field))) return type;
+  }
+  return "script";
+}
+
 // 0 if it is missing.
 uint64_t milliseconds_in(const Fields& fields, std::string_view name) {
   constexpr uint64_t kMsMax = uint64_t{1} << 40;
@@ -100,6 +114,16 @@ std::optional<bool> flag_of(const Request& request, std::string_view name) {
 
 void Definitions::reject(std::string_view why) {
   if (error_.empty()) error_ = why;
+}
+
+void Definitions::reject_as_consul(std::string_view why) {
+  is_wrong_for_consul_ |= error_.empty();
+  reject(why);
+}
+
+void Definitions::cannot_run(std::string_view why) {
+  if (!rules.is_file) return reject(why);
+  if (obstacle_.empty()) obstacle_ = why;
 }
 
 std::string Definitions::name_in(const Fields& fields, std::string_view field,
@@ -140,7 +164,8 @@ void Definitions::refuse_mesh(const Fields& fields) {
   for (const std::string_view name : {"Namespace", "Partition", "PeerName", "SocketPath"}) {
     const std::string value = fields.text(name);
     if (value.empty() || value == "default") continue;
-    reject(fmt::format("kvorum does not support {}; remove it", name));
+    const std::string why = fmt::format("kvorum does not support {}; remove it", name);
+    name == "SocketPath" ? reject(why) : reject_as_consul(why);
   }
 }
 
@@ -189,7 +214,7 @@ ServiceDefinition Definitions::service(const Fields& fields, std::string_view na
 ServiceDefinition Definitions::agent_service(const Fields& body) {
   ServiceDefinition definition = service(body, "Name");
   if (body.find("Weights") != nullptr && !definition.stored.contains("weight")) {
-    reject("Invalid Weights: Passing must be greater than 0");
+    reject_as_consul("Invalid Weights: Passing must be greater than 0");
   }
   add_own_tagged_addresses(definition);
   return definition;
@@ -249,7 +274,9 @@ CheckDefinition Definitions::any_check(const Fields& fields, const std::string& 
   if (id == kNodeMaintenance || id.starts_with(kServiceMaintenance)) {
     reject("This check ID is reserved; use the routes for maintenance");
   }
-  if (check.state.empty()) check.state = "critical";
+  if (check.state.empty() || (rules.is_file && !client::parse_health(check.state))) {
+    check.state = "critical";
+  }
   if (!client::parse_health(check.state)) {
     reject("Status for checks must be 'passing', 'warning' or 'critical'");
   }
@@ -270,7 +297,7 @@ void Definitions::read_http(const Fields& fields, Json::object_t& stored) {
   const std::string url = fields.text("HTTP");
   const std::string lower = lower_case(url);
   if (!lower.starts_with("http://") && !lower.starts_with("https://")) {
-    reject("Invalid check: HTTP must be a URL that begins with http:// or https://");
+    cannot_run("Invalid check: HTTP must be a URL that begins with http:// or https://");
   }
   stored["http"] = target_of(url);
   put_if_given(stored, "method", fields.text("Method"));
@@ -288,13 +315,13 @@ void Definitions::read_target(const Fields& fields, Json::object_t& stored) {
     read_http(fields, stored);
   } else if (std::string address = fields.text("TCP"); !address.empty()) {
     if (address.rfind(':') == 0) address.insert(0, "localhost");
-    if (!is_valid(address)) reject("Invalid check: TCP must be host:port");
+    if (!is_valid(address)) cannot_run("Invalid check: TCP must be host:port");
     stored["tcp"] = target_of(address);
     put_if_given(stored, "use_tls", fields.flag("TCPUseTLS"));
   } else {
     address = fields.text("GRPC");
     if (!is_valid(std::string_view(address).substr(0, address.find('/')))) {
-      reject("Invalid check: GRPC must be host:port or host:port/service");
+      cannot_run("Invalid check: GRPC must be host:port or host:port/service");
     }
     stored["grpc"] = target_of(address);
     put_if_given(stored, "use_tls", fields.flag("GRPCUseTLS"));
@@ -309,9 +336,9 @@ void Definitions::read_script(const Fields& fields, Json::object_t& stored) {
   std::vector<std::string> words = script_in(fields);
   const auto has_null = [](const std::string& word) { return word.find('\0') != word.npos; };
   if (words[0].empty() || std::ranges::any_of(words, has_null)) {
-    reject("Invalid check: Args must be a program and its arguments");
+    cannot_run("Invalid check: Args must be a program and its arguments");
   }
-  if (error_.empty()) stored["script"] = name_script(std::move(words));
+  if (error_.empty() && obstacle_.empty()) stored["script"] = rules.name_script(std::move(words));
 }
 
 void Definitions::read_probe(const Fields& fields, CheckDefinition& check) {
@@ -320,7 +347,7 @@ void Definitions::read_probe(const Fields& fields, CheckDefinition& check) {
   is_script ? read_script(fields, stored) : read_target(fields, stored);
   const uint64_t interval_ms = milliseconds_in(fields, "Interval");
   if (interval_ms == 0) {
-    reject("Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks");
+    reject_as_consul("Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks");
   }
   const uint64_t timeout_ms = milliseconds_in(fields, "Timeout");
   stored["interval_ms"] = std::max(interval_ms, kIntervalMsMin);
@@ -336,24 +363,55 @@ void Definitions::read_probe(const Fields& fields, CheckDefinition& check) {
   }
 }
 
+// The agent reports its state.
+void Definitions::read_alias(const Fields& fields, CheckDefinition& check) {
+  if (!rules.on_alias) {
+    return reject("kvorum does not support alias checks on a member; use `kvorum agent`");
+  }
+  rules.on_alias(check.id);
+  check.stored["external"] = true;
+  check.stored["type"] = kAliasType;
+  check.stored["initial"] = check.state;
+  check.stored["alias"] = {{"node", name_in(fields, "AliasNode")},
+                           {"service", name_in(fields, "AliasService")}};
+}
+
 void Definitions::read_kind(const Fields& fields, CheckDefinition& check) {
+  obstacle_.clear();
+  if (is_given(fields.find("Script"))) {
+    reject_as_consul("kvorum does not support checks with Script; use Args in a file of an agent");
+  }
   for (const std::string_view name : kUnsupportedChecks) {
     if (!is_given(fields.find(name))) continue;
-    reject(fmt::format("kvorum does not support checks with {}; use HTTP, TCP, GRPC or TTL", name));
+    cannot_run(
+        fmt::format("kvorum does not support checks with {}; use HTTP, TCP, GRPC or TTL", name));
   }
   const bool has_script = !script_in(fields).empty();
-  if (has_script && !name_script) {
-    reject(
+  if (has_script && !rules.name_script && obstacle_.empty() && rules.is_file) {
+    reject_as_consul("a check has args, but scripts are off; set enable_local_script_checks");
+  } else if (has_script && !rules.name_script && obstacle_.empty()) {
+    reject_as_consul(
         "kvorum does not support checks with Args here; define a script check in the configuration "
         "files of `kvorum agent`, and set enable_local_script_checks there");
   }
   const uint64_t ttl_ms = milliseconds_in(fields, "TTL");
-  if ((ttl_ms > 0) == (has_script || has_target(fields))) {
-    reject("Invalid check: it needs exactly one of HTTP, TCP, GRPC and TTL");
+  const bool is_probe = has_script || has_target(fields) || !obstacle_.empty();
+  const bool is_alias = is_given(fields.find("AliasNode")) || is_given(fields.find("AliasService"));
+  if (std::ranges::count(std::array{ttl_ms > 0, is_probe, is_alias}, true) != 1) {
+    reject_as_consul("Invalid check: it needs exactly one of HTTP, TCP, GRPC and TTL");
   } else if (ttl_ms > 0) {
     check.stored["ttl_ms"] = ttl_ms;
-  } else {
+  } else if (is_alias) {
+    read_alias(fields, check);
+  } else if (obstacle_.empty()) {
+    const Json::object_t described = check.stored;
     read_probe(fields, check);
+    if (!obstacle_.empty()) check.stored = described;
+  }
+  if (!obstacle_.empty()) {
+    check.stored.insert({{"external", true}, {"type", type_in(fields)}, {"initial", "critical"}});
+    rules.on_obstacle(check.id, obstacle_);
+    check.state = "critical " + obstacle_;
   }
   const uint64_t after_ms = milliseconds_in(fields, "DeregisterCriticalServiceAfter");
   if (after_ms > 0 && !check.service_id.empty()) {

@@ -32,6 +32,22 @@ struct ServiceDefinition {
   Json::object_t stored;  // without the host and the checks
 };
 
+// What `kvorum agent` allows beyond a member.
+struct AgentRules {
+  // Gets the id of each alias check. Without it, they are refused.
+  std::function<void(const std::string& id)> on_alias{};
+  // The body comes from a configuration file, which Consul would start with. So a check that kvorum
+  // cannot run is critical instead of refused, and the checks of a node may come as one list.
+  bool is_file = false;
+  // Gives the name under which the script of a check is stored. Without it, scripts are refused.
+  // Never set it for a request.
+  std::function<std::string(std::vector<std::string> argv)> name_script{};
+  // With `is_file`: gets each check that cannot run.
+  std::function<void(const std::string& id, const std::string& why)> on_obstacle{};
+};
+
+inline constexpr std::string_view kAliasType = "alias";
+
 // The first mistake sets `error` to the body of a reply with status 400.
 class Definitions {
  public:
@@ -48,12 +64,15 @@ class Definitions {
   // Reads a field that becomes part of a key.
   std::string name_in(const Fields& fields, std::string_view field, std::string otherwise = {});
 
-  // Gives the name under which the script of a check is stored. Without it, scripts are refused.
-  // Never set it for a request.
-  std::function<std::string(std::vector<std::string> argv)> name_script;
+  // Whether Consul would refuse the body too. Otherwise the error is about a limit of kvorum.
+  bool is_wrong_for_consul() const { return is_wrong_for_consul_; }
+
+  AgentRules rules;
 
  private:
   void reject(std::string_view why);
+  void reject_as_consul(std::string_view why);
+  void cannot_run(std::string_view why);
   ServiceDefinition service(const Fields& fields, std::string_view name_field);
   void refuse_mesh(const Fields& fields);
   Json strings_in(const Fields& fields, std::string_view field);
@@ -61,6 +80,7 @@ class Definitions {
   std::vector<const Json*> check_objects(const Fields& body);
   CheckDefinition any_check(const Fields& fields, const std::string& id, std::string name);
   void read_kind(const Fields& fields, CheckDefinition& check);
+  void read_alias(const Fields& fields, CheckDefinition& check);
   void read_probe(const Fields& fields, CheckDefinition& check);
   void read_http(const Fields& fields, Json::object_t& stored);
   void read_target(const Fields& fields, Json::object_t& stored);
@@ -70,6 +90,8 @@ class Definitions {
   std::string& error_;
   const bool allows_probes_;
   const std::string_view localhost_;
+  bool is_wrong_for_consul_ = false;
+  std::string obstacle_;  // why the current check cannot run
 };
 
 }  // namespace kvorum::consul::registry

@@ -100,7 +100,8 @@ void Edit::write_states(const std::string& key, const Draft& draft) {
     const auto ttl = check.stored.find("ttl_ms");
     const bool has_ttl = ttl != check.stored.end() && ttl->second.is_number_unsigned();
     const uint64_t ttl_ms = has_ttl ? ttl->second.get<uint64_t>() : 0;
-    const bool is_reported = check.stored.contains("external") && !check.state.empty();
+    const bool is_reported = check.stored.contains("external") && !check.state.empty() &&
+                             !check.stored.contains("alias");
     // A new probe has its first state in its definition.
     if (old == nullptr && !has_ttl && !is_reported) continue;
     kept.insert(leaf);

@@ -1,5 +1,6 @@
 #include "frontend/consul/registry/plans.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "frontend/consul/exchange.h"
@@ -72,6 +73,14 @@ bool holds_other_data(const client::RegistryLayout& layout, std::string_view key
 }
 
 }  // namespace
+
+Status check_sizes(const Plan& plan, const Backend& backend) {
+  const auto is_large = [](const client::Request& command) {
+    return command[0] == "SET" && command[2].size() > client::kInstanceBytesMax;
+  };
+  if (backend.has_large_nodes() || std::ranges::none_of(plan.commands, is_large)) return ok();
+  return fail("The checks of a node may take only 16 KiB until the cluster's upgrade is finished");
+}
 
 // A plan without commands runs too, so that a user who may not write is refused.
 void run_plan(Exchange& exchange, const client::RegistryLayout& layout, Plan plan,

@@ -6,10 +6,14 @@
 #include "frontend/consul/registry/edit.h"
 
 namespace kvorum::consul {
+class Backend;
 class Exchange;
-}
+}  // namespace kvorum::consul
 
 namespace kvorum::consul::registry {
+
+// Fails if a member of the cluster would drop a record that the plan writes.
+Status check_sizes(const Plan& plan, const Backend& backend);
 
 // As the user of the exchange. After a conflict with another write, the exchange starts over, and
 // after an error it is refused. `done` is only called otherwise.

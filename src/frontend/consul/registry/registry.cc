@@ -64,6 +64,9 @@ void RegistryPart::update(Exchange& exchange, std::string_view path) const {
   caller.has_sessions = context_.has_sessions;
   auto plan = plan_update(path, caller, exchange.request());
   if (!plan) return exchange.refuse(plan.error().status, plan.error().message);
+  if (const Status fits = check_sizes(*plan, context_.backend); !fits) {
+    return exchange.refuse(400, fits.error().message);
+  }
   run_plan(exchange, context_.registry.layout(), std::move(*plan), [&exchange, path] {
     is_agent_route(path) ? exchange.reply_empty() : exchange.reply_json("true");
   });

@@ -174,7 +174,9 @@ void Renderer::begin_node(const Node& node) {
   text(R"(,"Address":)", host);
   text(R"(,"Datacenter":)", caller_.config.consul.datacenter);
   out += R"(,"TaggedAddresses":)";
-  if (!node.is_of_catalog()) {
+  if (node.has_agent() && !node.record->tagged_addresses.empty() && caller_.sees(*node.record)) {
+    out += node.record->tagged_addresses;
+  } else if (!node.is_of_catalog()) {
     const bool is_ipv6 = host.find(':') != std::string_view::npos;
     text(R"({"lan":)", host);
     text(is_ipv6 ? R"(,"lan_ipv6":)" : R"(,"lan_ipv4":)", host);

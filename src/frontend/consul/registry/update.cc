@@ -9,13 +9,14 @@ Update::Update(const Instruction& instruction)
       request_(instruction.request),
       argument_(instruction.argument),
       body_(instruction.body, refusal_.message) {
-  definitions_.name_script = instruction.name_script;
+  definitions_.rules = instruction.rules;
 }
 
 tl::expected<Plan, Refusal> Update::finish() {
+  refusal_.is_own_limit = refusal_.status == 400 && !definitions_.is_wrong_for_consul();
   if (is_refused()) return tl::unexpected(refusal_);
   Result<Plan> plan = edit_.finish();
-  if (!plan) return tl::unexpected(Refusal{400, plan.error().message});
+  if (!plan) return tl::unexpected(Refusal{400, plan.error().message, true});
   plan->renewal = std::move(renewal_);
   plan->outlasts_renewal = has_new_output_;
   return std::move(*plan);

@@ -18,7 +18,7 @@ struct Instruction {
   const Request& request;
   std::string_view argument;
   const Json& body;
-  const NameScript& name_script;
+  const AgentRules& rules;
 };
 
 struct UpdateRow {

@@ -17,7 +17,7 @@ std::vector<std::string_view> update_paths() {
 }
 
 tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& caller,
-                                        const Request& request, const NameScript& name_script) {
+                                        const Request& request, const AgentRules& rules) {
   const auto rows = path.starts_with("/v1/agent/") ? agent_update_rows() : catalog_update_rows();
   const auto row = std::ranges::find(rows, path, &UpdateRow::path);
   CHECK(row != rows.end());
@@ -25,11 +25,11 @@ tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& cal
   if (path.ends_with('/') && argument.empty()) return tl::unexpected(Refusal{400, "Missing ID"});
   if (request.body.size() > kDefinitionBytesMax) {
     return tl::unexpected(
-        Refusal{413, fmt::format("The body is longer than {} bytes", kDefinitionBytesMax)});
+        Refusal{413, fmt::format("The body is longer than {} bytes", kDefinitionBytesMax), true});
   }
   const Result<Json> body = parse_json(row->has_body ? std::string_view(request.body) : "null");
   if (!body) return tl::unexpected(Refusal{400, body.error().message});
-  return row->plan({caller, request, argument, *body, name_script});
+  return row->plan({caller, request, argument, *body, rules});
 }
 
 }  // namespace kvorum::consul::registry

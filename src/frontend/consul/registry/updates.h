@@ -13,15 +13,13 @@ namespace kvorum::consul::registry {
 struct Refusal {
   int status = 400;
   std::string message;
+  bool is_own_limit = false;  // Consul would accept the request
 };
-
-// See Definitions::name_script.
-using NameScript = std::function<std::string(std::vector<std::string> argv)>;
 
 // All have the method PUT.
 std::vector<std::string_view> update_paths();
 // `path` is one of update_paths(), and the request's path continues with its argument.
 tl::expected<Plan, Refusal> plan_update(std::string_view path, const Caller& caller,
-                                        const Request& request, const NameScript& name_script = {});
+                                        const Request& request, const AgentRules& rules = {});
 
 }  // namespace kvorum::consul::registry
