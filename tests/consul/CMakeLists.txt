@@ -39,6 +39,7 @@ endif()
 
 if(NOT KVORUM_SANITIZE)
   add_subdirectory(machines)
+  add_subdirectory(scenes)
 endif()
 kvorum_process_test(consul.registry_parity SCRIPT registry_parity_test.py SECONDS 10
   LABELS consul long)
