@@ -36,6 +36,10 @@ DIFFERENCES = {
         "and ignores new tags of the files at a start. kvorum keeps the catalog's tags until the "
         "agent's own change. The scene writes those tags into Consul's catalog."
     ),
+    "OWN_TAGS": Difference(
+        "kvorum's agent answers /v1/agent/services from its own registrations. Consul's shows "
+        "overriding tags there, once it has compared its state with the catalog."
+    ),
     "FOREIGN_INSTANCES": Difference(
         "Consul's agent removes what others register on its node. kvorum's agent removes only "
         "what it has published. No scene registers such an instance."

@@ -6,6 +6,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import sys
+import tempfile
 import time
 import traceback
 
@@ -13,7 +14,7 @@ from tests.clients import harness
 from tests.consul import agents
 from tests.consul.machines import network
 from tests.consul.scenes import definitions, views
-from tests.consul.scenes.sides import Consul, Kvorum
+from tests.consul.scenes.sides import Consul, Kvorum, TooSlow
 from tests.consul.scenes.story import Story
 
 PAUSE_SECONDS = 0.3
@@ -58,7 +59,7 @@ def compare(sides, model):
             if not is_read:
                 with blaming(side):
                     side.results[view] = views.read(side, view)
-        results = [views.without(side.results[view], doubtful) for side in sides]
+        results = [views.comparable(view, side.results[view], doubtful) for side in sides]
         return list(views.differences(*results, " ".join(view)))
 
     predictions = views.predictions(model)
@@ -79,7 +80,7 @@ def configuration(model):
                 yield f"{path}: {' '.join(text.split())}"
 
 
-def play(seed, options):
+def play(seed, options, attempts=3):
     """Returns whether the scene has passed, and the lines of its report."""
     story, played, began = Story(seed), [], time.monotonic()
     with contextlib.ExitStack() as stack:
@@ -97,6 +98,9 @@ def play(seed, options):
                 if len(sides) == 2:
                     compare(sides, story.model)
         except Failure as failure:
+            if isinstance(failure.__cause__, TooSlow) and attempts > 1:
+                stack.close()
+                return play(seed, options, attempts - 1)
             replay = f"--seed {seed} --steps {options.steps} --sides {options.sides}"
             return False, [f"FAIL {replay}", *played, str(failure), *configuration(story.model)]
     seconds = time.monotonic() - began
@@ -124,6 +128,7 @@ def main():
     if Kvorum in SIDES[options.sides]:
         harness.binary()
     network.enter_namespaces()
+    tempfile.tempdir = "/run"  # in memory, so that the servers do not wait for each other's syncs
     seeds = range(options.seed, options.seed + options.scenes)
     failed = []
     jobs = min(options.jobs, options.scenes)

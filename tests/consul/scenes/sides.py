@@ -18,6 +18,12 @@ from tests.consul.scenes.story import SERVER_ADDRESS
 from tests.consul.scenes.targets import Targets
 from tests.consul.scenes.views import SERVER
 
+QUICK_RESTART_SECONDS = 6
+
+
+class TooSlow(Exception):
+    """The machine was too busy to take a step as it was drawn."""
+
 
 class Host:
     def __init__(self, machine):
@@ -50,6 +56,7 @@ class Side:
         self.hosts = {}
         self.doubtful = set()  # the labels of sessions that are not judged
         self.results = {}
+        self.stopped_at = None
 
     def open(self, model):
         addresses = {SERVER: SERVER_ADDRESS, **{each.host: each.address for each in model.agents}}
@@ -89,11 +96,16 @@ class Side:
         self.hosts[host].process.send_signal(signal.Signals[name])
 
     def stop(self, host, how):
+        self.stopped_at = time.monotonic()
         if how == "leave":
             self.put(host, "agent/leave")
         else:
             self.signal(host, how)
         self.hosts[host].process.wait(harness.START_SECONDS)
+
+    def require_quick_restart(self):
+        if time.monotonic() - self.stopped_at > QUICK_RESTART_SECONDS:
+            raise TooSlow(f"a restart of {self.name} took over {QUICK_RESTART_SECONDS} s")
 
     def crash(self, host):
         self.hosts[host].machine.crash()

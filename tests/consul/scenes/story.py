@@ -351,7 +351,9 @@ class Story:
         for session in self.model.sessions.values():
             checks = [agent.checks[each] for each in session.checks if each in agent.checks]
             session.is_doubtful |= any(each.kind != "ttl" for each in checks)
-        return f"{how}, and at once {self.start(agent)}"
+        text = self.start(agent)
+        self.act("require_quick_restart")
+        return f"{how}, and at once {text}"
 
     def boot(self, agent):
         """Some services have not come back."""

@@ -120,14 +120,14 @@ def read(side, view):
     return keyed(view.what, json.loads(body))
 
 
-def predicted_service(service, with_tags=True):
+def predicted_service(service):
     return {
         "Service": service.name,
         "Port": service.fields["port"],
         "Address": service.fields.get("address", ""),
         "Meta": service.fields.get("meta", {}),
         "EnableTagOverride": service.is_overridable,
-        **({"Tags": service.tags} if with_tags else {}),
+        "Tags": service.tags,
     }
 
 
@@ -160,10 +160,13 @@ def tags_by_name(model):
 
 def agent_views(agent, adopts_tags):
     node = agent.node()
-    yield "agent/services", {
-        name: predicted_service(each, adopts_tags and agent.is_connected or not each.is_overridable)
-        for name, each in node.services.items()
-    }
+    services = {name: predicted_service(each) for name, each in node.services.items()}
+    for name, service in node.services.items():  # see OWN_TAGS in differences.py
+        if not adopts_tags:
+            services[name]["Tags"] = service.fields.get("tags", [])
+        elif service.is_overridable and not agent.is_connected:
+            del services[name]["Tags"]
+    yield "agent/services", services
     yield "agent/checks", {name: predicted_check(each) for name, each in node.checks.items()}
 
 
@@ -222,6 +225,13 @@ def predictions(model, adopts_tags=False):
 
 def without(records, keys):
     return {key: record for key, record in records.items() if key not in keys}
+
+
+def comparable(view, result, doubtful):
+    """See OWN_TAGS and PROBES_AFTER_RESTART in differences.py."""
+    if view.what == "agent/services":
+        return {n: without(s, ["Tags"] * s["EnableTagOverride"]) for n, s in result.items()}
+    return without(result, doubtful)
 
 
 def deviation(result, prediction):
