@@ -27,6 +27,10 @@ DIFFERENCES = {
         "After a quick restart, Consul may publish a healthy probe as critical, which ends its "
         "sessions. kvorum must keep them."
     ),
+    "LOST_REPORTS": Difference(
+        "At a restart, Consul 1.7 loses the last report of a TTL check that a file defines inside "
+        "a service. kvorum must keep it. The scene repeats the report to Consul."
+    ),
     "INITIAL_STATUS": Difference(
         "At a restart, Consul drops the first status of a TTL check from the API, and trusts that "
         "of a probe. kvorum does the reverse. No scene depends on either."

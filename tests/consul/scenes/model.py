@@ -50,6 +50,10 @@ class Check:
             self.output = self.word if self.kind == "script" else None
 
     @property
+    def is_in_file_service(self):
+        return self.is_embedded and self.place is not None
+
+    @property
     def refuses_connections(self):
         return self.kind == "tcp" and self.target == CRITICAL
 

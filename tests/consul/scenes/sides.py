@@ -7,6 +7,7 @@ import shutil
 import signal
 import threading
 import time
+import uuid
 
 from tests.clients import harness
 from tests.consul import agents
@@ -91,6 +92,9 @@ class Side:
         host.machine.connect()
         host.launch(*self.agent_command(), *flags)
         host.await_answer("/v1/agent/services")
+
+    def repeat_lost_report(self, host, check_id, status, output):
+        """See LOST_REPORTS in differences.py."""
 
     def signal(self, host, name):
         self.hosts[host].process.send_signal(signal.Signals[name])
@@ -262,6 +266,9 @@ class Consul(Side):
             log.unlink()
             self.start(name, *arguments)
 
+    def repeat_lost_report(self, host, check_id, status, output):
+        self.put(host, f"agent/check/update/{check_id}", {"Status": status, "Output": output})
+
     def set_external(self, status):
         with self.external_lock:
             self.external_status = status
@@ -272,6 +279,20 @@ class Consul(Side):
         while not self.is_closing.wait(1):
             with self.external_lock:
                 super().set_external(self.external_status, str(time.monotonic()))
+
+    def cut_off(self, name):
+        """An agent leaves the legacy ACL system some time after it has joined. It must then look
+        up the anonymous token once more, or it would refuse all requests while it is cut off."""
+        host = self.hosts[name]
+
+        def has_left_legacy():
+            logged = len(host.machine.log("output"))
+            host.api.get("/v1/agent/services", token=str(uuid.uuid4()))
+            return "ACL.GetPolicy" not in host.machine.log("output")[logged:]
+
+        harness.wait_until(has_left_legacy, f"{name} uses the current ACL system", pause=0.5)
+        host.api.read("/v1/agent/services")
+        super().cut_off(name)
 
     def reconnect(self, host):
         """Gossip alone would take up to 30 s."""

@@ -316,7 +316,7 @@ class Story:
         texts = definitions.files(agent)
         place = self.pick(FILES)
         emptied = {each: "{}" if each.endswith(".json") else "" for each in FILES}
-        self.act("write_files", agent.host, {**emptied, place: '{"service": '})
+        self.act("write_files", agent.host, {**emptied, place: "service {"})
         self.act("refuse_reload", agent.host)
         self.act("write_files", agent.host, texts)
         self.send_marker(agent)
@@ -347,10 +347,10 @@ class Story:
         how = self.pick(each for each in signals if not agent.leaves_on(each))
         self.act("stop", agent.host, how)
         agent.is_running = False
-        # See PROBES_AFTER_RESTART in differences.py.
+        # See PROBES_AFTER_RESTART and LOST_REPORTS in differences.py.
         for session in self.model.sessions.values():
             checks = [agent.checks[each] for each in session.checks if each in agent.checks]
-            session.is_doubtful |= any(each.kind != "ttl" for each in checks)
+            session.is_doubtful |= any(c.kind != "ttl" or c.is_in_file_service for c in checks)
         text = self.start(agent)
         self.act("require_quick_restart")
         return f"{how}, and at once {text}"
@@ -376,6 +376,9 @@ class Story:
         agent.start()
         ports = [agent.settings.get("ports.http", 8500), agent.settings.get("ports.dns", 8600)]
         self.act("start", agent.host, definitions.flags(agent), *ports)
+        for check in agent.checks.values():
+            if check.kind == "ttl" and check.is_in_file_service and check.output:
+                self.act("repeat_lost_report", agent.host, check.id, check.status, check.output)
         self.await_probes(agent)
         return text + "start"
 
