@@ -23,7 +23,14 @@ SIDES = {"both": (Kvorum, Consul), "kvorum": (Kvorum,), "consul": (Consul, Consu
 
 
 class Failure(Exception):
-    pass
+    def __init__(self, text, side=None):
+        super().__init__(text)
+        self.side = side
+
+    def is_in_preparation(self, options):
+        """Says nothing about kvorum. The control run must still notice Consul's own deviations."""
+        is_of_reference = isinstance(self.side, Consul) and options.sides == "both"
+        return is_of_reference or isinstance(self.__cause__, TooSlow)
 
 
 @contextlib.contextmanager
@@ -31,7 +38,8 @@ def blaming(side):
     try:
         yield
     except Exception as error:
-        raise Failure(f"{side.name}: {traceback.format_exc(-2)}{side.network.logs()}") from error
+        text = f"{side.name}: {traceback.format_exc(-2)}{side.network.logs()}"
+        raise Failure(text, side) from error
 
 
 def settle(sides, model, patience):
@@ -80,7 +88,7 @@ def configuration(model):
                 yield f"{path}: {' '.join(text.split())}"
 
 
-def play(seed, options, attempts=3):
+def play(seed, options, attempts=2):
     """Returns whether the scene has passed, and the lines of its report."""
     story, played, began = Story(seed), [], time.monotonic()
     with contextlib.ExitStack() as stack:
@@ -98,7 +106,8 @@ def play(seed, options, attempts=3):
                 if len(sides) == 2:
                     compare(sides, story.model)
         except Failure as failure:
-            if isinstance(failure.__cause__, TooSlow) and attempts > 1:
+            if failure.is_in_preparation(options) and attempts > 1:
+                print(f"again seed {seed}: {failure.side.name}: {failure.__cause__}", flush=True)
                 stack.close()
                 return play(seed, options, attempts - 1)
             replay = f"--seed {seed} --steps {options.steps} --sides {options.sides}"
