@@ -21,6 +21,9 @@ kvorum_process_test(consul.metrics SCRIPT metrics_test.py LABELS consul IN_CI_WI
 kvorum_process_test(consul.import SCRIPT import_test.py LABELS consul)
 kvorum_process_test(consul.flush SCRIPT flush_test.py SECONDS 8 LABELS consul)
 kvorum_process_test(consul.agent SCRIPT agent_test.py SECONDS 55 LABELS consul long)
+kvorum_process_test(consul.agent_settings SCRIPT agent_settings_test.py SECONDS 70
+  LABELS consul long)
+kvorum_process_test(consul.agent_life SCRIPT agent_life_test.py SECONDS 50 LABELS consul long)
 kvorum_process_test(consul.restart SCRIPT restart_test.py SECONDS 12 LABELS consul long)
 kvorum_process_test(consul.rollback SCRIPT rollback_test.py SECONDS 30 LABELS consul long)
 
