@@ -34,12 +34,15 @@ systemctl() {
   case $* in
     "start kvorum")
       (kvorum --config "$HOME/kvorum-setup/kvorum.yaml" --data-dir "$data" \
-        --bind "$machine_address" --http.bind "$machine_address" >>"$machine_root/log" 2>&1 &)
+        --bind "$machine_address" --http.bind "$machine_address" \
+        --etcd.bind "$machine_address" --consul.bind "${machine_address/.0.0./.0.1.}" \
+        >>"$machine_root/log" 2>&1 &)
       ;;
     "stop kvorum")
       flock -n "$data/LOCK" true || kill "$(cat "$data/LOCK")"
       flock "$data/LOCK" true
       ;;
+    "restart kvorum") systemctl stop kvorum && systemctl start kvorum ;;
     *) echo "three_machines.sh does not imitate: systemctl $*" && return 1 ;;
   esac
 }
