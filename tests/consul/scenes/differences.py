@@ -17,7 +17,12 @@ DIFFERENCES = {
         hides=("ServiceTags",),
     ),
     "MISSING_TYPE": Difference(
-        "Consul leaves the Type of a check empty if a file defines it outside of a service."
+        "Consul leaves the Type of a check empty if a file defines it outside of a service. Its "
+        "catalog keeps the former Type of a check that has become a TTL check."
+    ),
+    "PATIENCE_AFTER_RELOAD": Difference(
+        "After a reload, Consul publishes the first failure in spite of failures_before_critical. "
+        "kvorum goes on counting. In a scene, such a check does not fail across a reload."
     ),
     "SESSION_CHECKS": Difference(
         "kvorum also lists a session's Checks among its NodeChecks. Their union is compared.",

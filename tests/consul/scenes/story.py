@@ -303,6 +303,10 @@ class Story:
     # The agent's life
 
     def reload(self, agent):
+        for check in agent.registered_checks():  # see PATIENCE_AFTER_RELOAD in differences.py
+            if check.kind == "patient" and check.target != check.status:
+                check.target = check.status
+                self.set_target(agent, check)
         edits = self.edit_files(agent, self.random.randint(0, 3))
         by_signal = self.chance(0.5)
         if by_signal:

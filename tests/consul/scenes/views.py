@@ -251,7 +251,8 @@ def differences(first, second, place):
     if isinstance(first, dict) and isinstance(second, dict):
         for name in sorted({*first, *second} - HIDDEN):
             values = [each.get(name, "nothing") for each in (first, second)]
-            if (name, values[1]) != ("Type", ""):  # see MISSING_TYPE in differences.py
+            # See MISSING_TYPE in differences.py.
+            if name != "Type" or (values[1] != "" and values[0] != "ttl"):
                 yield from differences(*values, f"{place} {name}")
     elif first != second and not (UUID.fullmatch(str(first)) and UUID.fullmatch(str(second))):
         yield f"{place}: {first!r} against {second!r}"
