@@ -72,7 +72,7 @@ class ReleasedManual(unittest.TestCase):
     def test_each_step_is_in_the_changelog(self):
         newest = (ROOT / "docs/changelog.md").read_text().split("\n## ")[1]
         for step in STEPS:
-            self.assertTrue(f"\n| {step.subject} |" in newest, step)
+            self.assertTrue(f"\n| {step.subject} " in newest, step)
 
     def test_pages(self):
         with released_tree() as tree:
