@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""No code block of the manual escapes the tests without saying why."""
+"""No code block of the manual escapes the tests without saying why, and no table is broken."""
 
 import re
 import unittest
@@ -8,6 +8,7 @@ from tests.docs.page import PAGES, PROGRAMS, ROOT
 
 FENCE = re.compile(r" *(?P<marks>`{3,}|~{3,}) *(?P<language>[^`\s]*)[^`]*")
 LIST_ITEM = re.compile(r" *([-*+]|\d+[.)]) +")
+UNDER_A_HEADER = re.compile(r"\|( *:?-+:? *\|)+")
 OTHER_NAMES_OF_SH = ("bash", "console", "shell", "zsh")
 
 
@@ -25,7 +26,8 @@ def faults(text):
     """(line number, description) of each fault."""
     closing, in_paragraph = None, False
     margins = [0]  # the column of the text in each open list item
-    for number, line in enumerate(text.expandtabs(4).splitlines(), 1):
+    lines = text.expandtabs(4).splitlines()
+    for number, (before, line, after) in enumerate(zip(["", *lines], lines, [*lines[1:], ""]), 1):
         content, indent = line.strip(), len(line) - len(line.lstrip())
         if closing or not content:
             closing, in_paragraph = None if content == closing else closing, False
@@ -41,6 +43,9 @@ def faults(text):
             margins.append(item.end())
         elif re.match(r"<!-- docs: skip(?! because \S.* -->)", content):
             yield number, "a skip without a reason"
+        elif content.startswith("|") and not before.lstrip().startswith("|"):
+            if not UNDER_A_HEADER.fullmatch(after.strip()):
+                yield number, "a table row without a header"
         in_paragraph = not content.startswith(("#", "<!--"))
 
 
@@ -66,6 +71,8 @@ class Blocks(unittest.TestCase):
             "- Run:\n  ```sh\n  ls\n  ```\n": "not run",
             "<!-- docs: skip -->\n": "without a reason",
             "<!-- docs: skip because -->\n": "without a reason",
+            "| A |\n|---|\n| 1 |\n\nProse.\n| 2 |\n": "without a header",
+            "| A |\n|---|\n| 1 |\n\nProse.\n\n| 2 |\n| 3 |\n": "without a header",
         }.items():
             with self.subTest(text):
                 ((_, fault),) = faults(text)
@@ -77,6 +84,8 @@ class Blocks(unittest.TestCase):
             "- Item\n  - Inner item\n\n    Its second paragraph\n",
             "1. Set:\n\n   ```yaml\n   a: 1\n   ```\n",
             "<!-- docs: skip because it needs Docker -->\n```sh\ndocker ps\n```\n",
+            "<!-- generated: x -->\n| A | B |\n|---|--:|\n| 1 | 2 |\n",
+            "```plaintext\n| a drawing\n```\n",
         ):
             self.assertEqual(list(faults(text)), [], text)
 
