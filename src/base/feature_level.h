@@ -46,7 +46,7 @@ class FeatureLevel {
   constexpr bool has_scripts() const { return number_ >= 5; }
   constexpr bool has_users() const { return number_ >= 5; }
 
-  // Keys from below level 4 stay visible, whatever they begin with (docs/internals/databases.md).
+  // Keys from below level 4 stay visible, whatever they begin with (src/state/README.md).
   constexpr bool has_legacy_keys_kept() const { return number_ >= 6; }
   // SCAN's cursors are exact in a double.
   constexpr bool has_short_cursors() const { return number_ >= 6; }

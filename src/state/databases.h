@@ -2,7 +2,7 @@
 // database form a space. SWAPDB exchanges the spaces of two databases. FLUSHDB gives a database a
 // new space, and the keys of the old one are removed in steps. Part of the replicated state.
 //
-// docs/internals/databases.md explains the names of keys, and links to those of earlier versions.
+// src/state/README.md explains the names of keys, also those of earlier versions.
 #pragma once
 
 #include <cstdint>

@@ -106,7 +106,7 @@ class KeyStore {
   void save();
 
   // Prepares the keys for the level kLegacyKeysKept, which the state is about to reach
-  // (docs/internals/databases.md). It may leave a repair to due work.
+  // (src/state/README.md). It may leave a repair to due work.
   void upgrade();
   // The same for the level kManyDatabases.
   void allow_high_databases();

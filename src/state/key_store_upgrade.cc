@@ -1,4 +1,4 @@
-// The part of KeyStore that takes over earlier versions' keys (docs/internals/databases.md).
+// The part of KeyStore that takes over earlier versions' keys (src/state/README.md).
 
 #include <utility>
 #include <vector>
