@@ -191,6 +191,7 @@ Executed Executor::execute(const raft::Entry& entry, storage::Transaction& trans
   CHECK(entry.kind == raft::EntryKind::kCommands);
   weight_ = 0;
   const storage::AppliedState& state = transaction.applied_state();
+  times_.begin_at(state.items_done);
   const std::optional<BatchIdentity> identity = identity_of(entry.data);
   if (state.items_done > 0) {
     CHECK(entry.id.index == state.applied.index.next(), "entry {} was begun, not entry {}",
@@ -237,6 +238,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
   bool part = false;
   // The applied state does not say which chains are broken, so no part ends once one is.
   std::set<uint64_t> broken_chains;
+  times_.lap();
   for (; reader.next(item_); ++item) {
     part = broken_chains.empty() && ends_part(keys);
     if (part) break;
@@ -264,6 +266,7 @@ Executed Executor::run_items(const raft::Entry& entry, storage::Transaction& tra
       history_.end_revision(keys.last_change());
     }
     if (events != nullptr && replies != nullptr) out.reached.push_back({revision, keys.changed()});
+    times_.items.push_back(times_.lap());
   }
   if (!reader.ok()) {
     die("log entry {} holds a batch this version can't read; was it written by a newer one?",
@@ -327,7 +330,7 @@ bool Executor::is_allowed(const BatchReader& reader, Keyspace& keys, resp::Reply
 void Executor::run_riders(size_t item, const Keyspace& keys, uint64_t revision,
                           ReplyBuffer* replies) {
   if (replies == nullptr || replies->riders == nullptr) return;
-  rider_runner_.run(*replies->riders, item, keys, revision, replies->script_arguments,
+  rider_runner_.run(*replies->riders, item, keys, revision, replies->script_arguments, times_,
                     replies->ridden);
 }
 
@@ -345,6 +348,7 @@ void Executor::look_ahead(const BatchReader& reader, Keyspace& keys) {
   if (command != nullptr && row_of(command->args).keys.first == 1) {
     lookahead_.expect_members(reader, keys, command->args[1]);
   }
+  times_.lap();  // this work was for several items
 }
 
 // False: the store's transaction cannot be committed.
@@ -524,10 +528,13 @@ std::string Executor::run_transaction(size_t item, Keyspace& keys,
   keys.allow(keys.size_limits().transaction_steps_max);
   // After a reply that did not fit, further reads are skipped.
   bool reads = replies != nullptr;
+  Monotonic began = times_.now();
   for (size_t i = 0; i < transaction.commands.size(); ++i) {
     const resp::Protocol protocol =
         replies == nullptr ? reply.protocol() : replies->protocol_of(item, i, reply.protocol());
     reads &= run_command(keys, transaction.commands[i], reply.buffer(), protocol, reads);
+    const Monotonic ended = times_.now();
+    times_.in_transactions.push_back({item, i, ended - std::exchange(began, ended)});
     if (meter_->stopped()) return std::string(kDoesNotFit);
     if (!keys.script().stop_error.empty()) return keys.script().stop_error;
     if (keys.weight() > weight_max) return too_heavy(keys);

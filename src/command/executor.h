@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "command/batch.h"
+#include "command/command_times.h"
 #include "command/legacy_meter.h"
 #include "command/lookahead.h"
 #include "command/riders.h"
@@ -121,6 +122,9 @@ class Executor {
   // Without them, no use of a key is noted.
   void set_key_uses(KeyUses& uses) { uses_ = &uses; }
 
+  // Of the entry that was executed last.
+  CommandTimes& times() { return times_; }
+
   // See Keyspace::sort_bytes().
   void set_sort_bytes(uint64_t bytes) { sort_bytes_ = bytes; }
 
@@ -196,6 +200,7 @@ class Executor {
   AuditRecorder* audit_ = nullptr;
   Lookahead lookahead_;
   RiderRunner rider_runner_;
+  CommandTimes times_;
   Tally tally_;  // since the last commit
   uint64_t weight_ = 0;
   // Items that exceeded a limit halfway and are not committed yet, with their errors. They are

@@ -34,7 +34,7 @@ void RiderReplies::cut(size_t count) {
 }
 
 void RiderRunner::run(const Riders& riders, size_t item, const Keyspace& applier, uint64_t revision,
-                      bool script_arguments, RiderReplies& out) {
+                      bool script_arguments, CommandTimes& times, RiderReplies& out) {
   out.replies.reserve(riders.size());
   for (size_t next = out.replies.size(); next < riders.size() && riders[next].before_item <= item;
        ++next) {
@@ -47,8 +47,8 @@ void RiderRunner::run(const Riders& riders, size_t item, const Keyspace& applier
     keys.script().user = riders[next].user.get();
     run_commands(riders, riders[next], keys, out);
     if (trace_.steps > 0) out.scripts.emplace_back(next, trace_);
-    out.replies.push_back(
-        {out.bytes.size(), out.element_ends.size(), revision, keys.hits(), keys.misses()});
+    out.replies.push_back({out.bytes.size(), out.element_ends.size(), revision, keys.hits(),
+                           keys.misses(), times.lap()});
   }
 }
 

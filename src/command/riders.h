@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "command/command_times.h"
 #include "command/spec.h"
 #include "state/keyspace.h"
 
@@ -66,6 +67,7 @@ struct RiderReplies {
     uint64_t revision = 0;  // that it saw
     uint64_t hits = 0;
     uint64_t misses = 0;
+    Monotonic elapsed{0};
   };
   std::string bytes;
   std::vector<Reply> replies;
@@ -80,7 +82,7 @@ class RiderRunner {
  public:
   // Runs the riders before `item` that have no reply yet. `applier` has reached `revision`.
   void run(const Riders& riders, size_t item, const Keyspace& applier, uint64_t revision,
-           bool script_arguments, RiderReplies& out);
+           bool script_arguments, CommandTimes& times, RiderReplies& out);
 
  private:
   void run_commands(const Riders& riders, const Rider& rider, Keyspace& keys, RiderReplies& out);

@@ -69,6 +69,7 @@ Applier::Applier(storage::Store& store, const command::CommandTable& table, cons
       mailbox_(kUnboundedMailbox, waker),
       waker_(waker) {
   executor_.set_key_uses(state.key_uses);
+  executor_.times().measure_with(clock);
   executor_.ask_for_memory([this] { return headroom_.allows_more(); });
 }
 
@@ -441,13 +442,13 @@ void Applier::finish(CommittedEntry& committed) {
   note_pace(elapsed);
   if (committed.origin && committed.entry->kind == raft::EntryKind::kCommands &&
       begun_.replies.executed) {
-    begun_.elapsed = elapsed;
+    begun_.elapsed = executor_.times().items;
     outcomes_.emplace_back(&*committed.origin, std::exchange(begun_, {}));
   } else {
     committed.origin.reset();
   }
   if (elapsed.count() >= state_.slow_command_ns.load(std::memory_order_relaxed)) {
-    note_slow(committed, elapsed);
+    note_slow(committed);
   }
 }
 
@@ -463,10 +464,10 @@ bool Applier::quick() const {
          !state_.short_of_disk() && !store_.is_behind();
 }
 
-void Applier::note_slow(const CommittedEntry& committed, Monotonic elapsed) {
+void Applier::note_slow(const CommittedEntry& committed) {
   const Monotonic threshold(state_.slow_command_ns.load(std::memory_order_relaxed));
   std::vector<SlowWrite> writes =
-      slow_writes(*committed.entry, table_, clock_.wall_ms(), elapsed, threshold);
+      slow_writes(*committed.entry, table_, clock_.wall_ms(), executor_.times(), threshold);
   if (committed.origin) {
     outcomes_.back().second.slow = std::move(writes);
   } else {

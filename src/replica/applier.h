@@ -179,7 +179,7 @@ class Applier final : public Stage {
                             command::EventBatch* events);
   void finish(CommittedEntry& committed);
   void note_pace(Monotonic elapsed);
-  void note_slow(const CommittedEntry& committed, Monotonic elapsed);
+  void note_slow(const CommittedEntry& committed);
   static Published published_of(storage::View& view);
   void publish(const Published& after);
   bool records_all() const;

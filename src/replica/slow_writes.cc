@@ -1,6 +1,7 @@
 #include "replica/slow_writes.h"
 
 #include <algorithm>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -13,26 +14,26 @@ namespace {
 // More than SLOWLOG usually keeps.
 constexpr size_t kNotesMax = 1024;
 
-struct Call {
+struct SlowCall {
   size_t item = 0;
   std::vector<std::string_view> args;
-
-  size_t bytes() const {
-    size_t bytes = 0;
-    for (std::string_view arg : args) bytes += arg.size();
-    return bytes;
-  }
+  Monotonic elapsed{0};
 };
 
-std::vector<Call> calls_of(const raft::Entry& entry) {
-  std::vector<Call> calls;
+std::vector<SlowCall> slow_calls(const raft::Entry& entry, const command::CommandTimes& times,
+                                 Monotonic threshold) {
+  std::vector<SlowCall> calls;
   command::BatchReader reader(entry.data);
   command::BatchItem item;
-  for (size_t i = 0; reader.next(item); ++i) {
-    if (auto* one = std::get_if<command::BatchCommand>(&item)) {
-      calls.push_back({i, one->args});
-    } else if (auto* several = std::get_if<command::BatchTransaction>(&item)) {
-      for (auto& args : several->commands) calls.push_back({i, std::move(args)});
+  auto inner = times.in_transactions.begin();
+  for (size_t i = 0; i < times.items.size() && reader.next(item); ++i) {
+    const auto* one = std::get_if<command::BatchCommand>(&item);
+    if (one != nullptr && times.items[i] >= threshold)
+      calls.push_back({i, one->args, times.items[i]});
+    for (; inner != times.in_transactions.end() && inner->item == i; ++inner) {
+      if (inner->elapsed < threshold) continue;
+      auto& commands = std::get<command::BatchTransaction>(item).commands;
+      calls.push_back({i, std::move(commands[inner->command]), inner->elapsed});
     }
   }
   return calls;
@@ -41,23 +42,16 @@ std::vector<Call> calls_of(const raft::Entry& entry) {
 }  // namespace
 
 std::vector<SlowWrite> slow_writes(const raft::Entry& entry, const command::CommandTable& table,
-                                   UnixMillis at, Monotonic elapsed, Monotonic threshold) {
+                                   UnixMillis at, const command::CommandTimes& times,
+                                   Monotonic threshold) {
   if (entry.kind != raft::EntryKind::kCommands) return {};
-  std::vector<Call> calls = calls_of(entry);
-  if (calls.empty()) return {};
-  const Monotonic average = elapsed / calls.size();
+  const std::vector<SlowCall> calls = slow_calls(entry, times, threshold);
   std::vector<SlowWrite> writes;
-  auto note = [&](const Call& call, Monotonic took) {
+  for (const SlowCall& call : std::span(calls).last(std::min(calls.size(), kNotesMax))) {
     const command::CommandSpec* spec = table.find(call.args);
-    if (spec == nullptr) return;
-    writes.push_back({call.item, slow_command(*spec, call.args, at, took, {}, {})});
-  };
-  if (average < threshold) {
-    note(*std::ranges::max_element(calls, {}, &Call::bytes), elapsed);
-    return writes;
+    if (spec == nullptr) continue;
+    writes.push_back({call.item, slow_command(*spec, call.args, at, call.elapsed, {}, {})});
   }
-  size_t first = calls.size() - std::min(calls.size(), kNotesMax);
-  for (size_t i = first; i < calls.size(); ++i) note(calls[i], average);
   return writes;
 }
 

@@ -1,20 +1,20 @@
-// Finds the slow commands in a log entry, of which only the total time was measured.
+// Describes the slow commands of a log entry, for SLOWLOG.
 #pragma once
 
 #include <vector>
 
 #include "base/clock.h"
+#include "command/command_times.h"
 #include "command/table.h"
 #include "raft/types.h"
 #include "replica/stage_messages.h"
 
 namespace kvorum::replica {
 
-// Returns the slow commands of a kCommands entry that took `elapsed`. Commands in a transaction
-// count separately. If the average time reaches the threshold, all commands are returned with that
-// average (only the last ones if there are very many). Otherwise the largest command is returned
-// with the whole time, as the best guess.
+// Returns the commands whose `times` reach the threshold, or the last ones if there are very many.
+// Commands in a transaction count separately.
 std::vector<SlowWrite> slow_writes(const raft::Entry& entry, const command::CommandTable& table,
-                                   UnixMillis at, Monotonic elapsed, Monotonic threshold);
+                                   UnixMillis at, const command::CommandTimes& times,
+                                   Monotonic threshold);
 
 }  // namespace kvorum::replica

@@ -60,8 +60,8 @@ struct SlowWrite {
 struct BatchOutcome {
   uint64_t batch = 0;
   command::ReplyBuffer replies;
-  std::string error;     // a complete error text; empty: `replies` holds one reply for each item
-  Monotonic elapsed{0};  // how long it took to execute
+  std::string error;  // a complete error text; empty: `replies` holds one reply for each item
+  std::vector<Monotonic> elapsed = {};  // how long each item took to execute
   std::vector<SlowWrite> slow = {};
   // With an error: a state in which this node's newest batch has at most this index
   // (storage::Proposer) contains neither this batch nor a later one.

@@ -68,64 +68,53 @@ class SlowWrites : public ::testing::Test {
  protected:
   SlowWrites() { add_all_rows(table_); }
 
-  std::vector<replica::SlowWrite> slow(Monotonic elapsed, Monotonic threshold) {
+  std::vector<replica::SlowWrite> slow(std::vector<Monotonic> items, Monotonic threshold) {
     raft::Entry entry;
     entry.kind = raft::EntryKind::kCommands;
     entry.data = batch_.take();
-    return replica::slow_writes(entry, table_, 1000, elapsed, threshold);
+    times_.items = std::move(items);
+    return replica::slow_writes(entry, table_, 1000, times_, threshold);
   }
   void add(std::vector<std::string_view> args) { batch_.add(args); }
 
   command::CommandTable table_;
   command::BatchBuilder batch_;
+  command::CommandTimes times_;
 };
 
-TEST_F(SlowWrites, NoteTheOnlyCommandOfAnEntry) {
-  add({"SET", "k", "v"});
-  std::vector<replica::SlowWrite> writes = slow(milliseconds(15), milliseconds(10));
-  ASSERT_EQ(writes.size(), 1u);
-  EXPECT_EQ(writes[0].item, 0u);
-  EXPECT_EQ(writes[0].note.args, (Strings{"SET", "k", "v"}));
-  EXPECT_EQ(writes[0].note.elapsed, milliseconds(15));
-  EXPECT_EQ(writes[0].note.event, replica::kEventCommand);
-}
-
-TEST_F(SlowWrites, NoteEveryCommandWithTheAverageWhenThatIsSlow) {
-  add({"SET", "k", "v"});
-  add({"INCR", "n"});
-  std::vector<replica::SlowWrite> writes = slow(milliseconds(20), milliseconds(10));
-  ASSERT_EQ(writes.size(), 2u);
-  EXPECT_EQ(writes[1].item, 1u);
-  EXPECT_EQ(writes[1].note.args, (Strings{"INCR", "n"}));
-  EXPECT_EQ(writes[1].note.elapsed, milliseconds(10));
-  EXPECT_EQ(writes[1].note.event, replica::kEventFastCommand);
-}
-
-TEST_F(SlowWrites, NoteTheLargestCommandWhenTheAverageIsNotSlow) {
+TEST_F(SlowWrites, NoteEachSlowCommandWithItsOwnTime) {
   add({"SET", "k", "v"});
   const std::string value(1000, 'x');
   add({"SET", "big", value});
   add({"INCR", "n"});
-  std::vector<replica::SlowWrite> writes = slow(milliseconds(12), milliseconds(10));
-  ASSERT_EQ(writes.size(), 1u);
-  EXPECT_EQ(writes[0].item, 1u);
-  EXPECT_EQ(writes[0].note.args[1], "big");
-  EXPECT_EQ(writes[0].note.elapsed, milliseconds(12));
+  std::vector<replica::SlowWrite> writes =
+      slow({milliseconds(15), milliseconds(9), milliseconds(10)}, milliseconds(10));
+  ASSERT_EQ(writes.size(), 2u);
+  EXPECT_EQ(writes[0].item, 0u);
+  EXPECT_EQ(writes[0].note.args, (Strings{"SET", "k", "v"}));
+  EXPECT_EQ(writes[0].note.elapsed, milliseconds(15));
+  EXPECT_EQ(writes[0].note.event, replica::kEventCommand);
+  EXPECT_EQ(writes[1].item, 2u);
+  EXPECT_EQ(writes[1].note.elapsed, milliseconds(10));
+  EXPECT_EQ(writes[1].note.event, replica::kEventFastCommand);
 }
 
 TEST_F(SlowWrites, NoteTheCommandsOfATransactionOneByOne) {
   add({"SET", "k", "v"});
   std::vector<Strings> commands = {{"SET", "a", "1"}, {"INCR", "a"}};
   batch_.add_transaction({}, commands);
-  std::vector<replica::SlowWrite> writes = slow(microseconds(3), Monotonic(0));
-  ASSERT_EQ(writes.size(), 3u);
-  EXPECT_EQ(writes[2].item, 1u);
-  EXPECT_EQ(writes[2].note.args, (Strings{"INCR", "a"}));
+  times_.in_transactions = {{1, 0, microseconds(1)}, {1, 1, microseconds(5)}};
+  std::vector<replica::SlowWrite> writes =
+      slow({microseconds(1), microseconds(7)}, microseconds(3));
+  ASSERT_EQ(writes.size(), 1u);
+  EXPECT_EQ(writes[0].item, 1u);
+  EXPECT_EQ(writes[0].note.args, (Strings{"INCR", "a"}));
+  EXPECT_EQ(writes[0].note.elapsed, microseconds(5));
 }
 
 TEST_F(SlowWrites, NoteNothingOfExpiry) {
   batch_.add_expire_due(10);
-  EXPECT_TRUE(slow(milliseconds(15), milliseconds(10)).empty());
+  EXPECT_TRUE(slow({milliseconds(15)}, milliseconds(10)).empty());
 }
 
 }  // namespace

@@ -44,7 +44,7 @@ struct WriteReply {
   std::vector<size_t> element_ends;
   // For a transaction: how many changes it had made after each command.
   std::vector<uint64_t> element_changes;
-  Monotonic elapsed{0};  // this item's share of the time that the batch took to execute
+  Monotonic elapsed{0};  // how long it took to execute
   WriteReference write;
   command::ReachedRevision reached;               // revision 0 if unknown
   const command::ScriptTrace* scripts = nullptr;  // null if it ran none

@@ -250,7 +250,6 @@ void WriteBatcher::deliver_all(const std::shared_ptr<SentBatch>& batch, const De
   write.owner = batch;
   write.failed = !outcome.error.empty();
   write.timed_out = outcome.timed_out;
-  write.elapsed = outcome.elapsed / std::max<size_t>(items + riders, 1);
   if (write.failed) {
     outcome.error = "-" + outcome.error + "\r\n";
     write.bytes = outcome.error;
@@ -272,6 +271,7 @@ void WriteBatcher::deliver_all(const std::shared_ptr<SentBatch>& batch, const De
         read.reached = {ridden.revision};
         read.hits = ridden.hits;
         read.misses = ridden.misses;
+        read.elapsed = ridden.elapsed;
       }
       deliver(batch->rider_targets[read.rider], read);
     }
@@ -285,6 +285,7 @@ void WriteBatcher::deliver_all(const std::shared_ptr<SentBatch>& batch, const De
       write.element_changes.assign(changes.begin(), changes.end());
       if (write.bytes.empty()) write.bytes = kWithdrawnReply;
       if (!replies.reached.empty()) write.reached = replies.reached[item];
+      if (!outcome.elapsed.empty()) write.elapsed = outcome.elapsed[item];
     }
     deliver(batch->targets[item], write);
   }
