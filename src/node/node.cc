@@ -20,6 +20,7 @@
 #include "node/folder/recovered_log.h"
 #include "node/folder/stored_key_uses.h"
 #include "node/folder/stored_state.h"
+#include "node/own_symptoms.h"
 #include "node/peers/own_address.h"
 #include "node/ports/consul_port.h"
 #include "node/ports/descriptor_limits.h"
@@ -517,12 +518,17 @@ storage::StoreStats Node::measure_disk() {
   return disk_.measure(*store_, settings_.snapshot()->storage.min_free_bytes, !gave_up_store_);
 }
 
+void Node::note_symptoms() {
+  state_.symptoms.store(own_symptoms(*services_, certificates_, ready_.load()).bits);
+}
+
 void Node::maintain_disk() {
   const std::shared_ptr<const Config> config = settings_.snapshot();
   Config::Storage options = config->storage;
   options.checkpoint_log_bytes = log_memory_of(*config).replayed_bytes;
   note_feature_level();
   const storage::StoreStats stats = measure_disk();
+  note_symptoms();
   if (http_) http_->look(stats);
   // No checkpoint while the data must be replaced, because the log has to reach back to the
   // snapshot that replaces them.

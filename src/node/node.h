@@ -123,6 +123,7 @@ class Node {
   void note_feature_level();
   void save_feature_level();
   storage::StoreStats measure_disk();
+  void note_symptoms();
   void maintain_disk();
   void become_ready();
   bool caught_up() const;

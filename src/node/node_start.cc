@@ -67,6 +67,7 @@ void Node::become_ready() {
   warn_of_hidden_databases(*store_, config_);
   open_to_clients();
   ready_.store(true);
+  note_symptoms();
   for (const auto& listener : listeners_) log_info("ready for clients on {}", listener->text());
   if (config_.redis.replaced) print_ready_line(config_);
   notify_service_manager("READY=1");

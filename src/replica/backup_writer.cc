@@ -1,5 +1,7 @@
 #include "replica/backup_writer.h"
 
+#include "base/logger.h"
+
 namespace kvorum::replica {
 
 BackupWriter::BackupWriter(storage::Store& store, const Clock& clock, NodeState& state,
@@ -20,10 +22,16 @@ bool BackupWriter::drain() {
       return fail("the backup takes so long that its checkpoint could fill this node's disk");
     };
     const Status fits = state_.spare_room->check(order.backup.folder, store_.stats().file_bytes);
-    order.done(fits.and_then([&] {
+    const Status written = fits.and_then([&] {
       return write_backup(store_, order.backup, cluster_, clock_.wall_ms(),
                           {may_go_on, step, [this] { state_.scrub.request(); }});
-    }));
+    });
+    if (written) {
+      log_info("wrote a backup of this node to {}", order.backup.folder);
+    } else {
+      log_warning("can't write a backup to {}: {}", order.backup.folder, written.error().message);
+    }
+    order.done(written);
   }
   inbox_.clear();
   return true;

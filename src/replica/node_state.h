@@ -133,6 +133,8 @@ struct NodeState {
   ScrubState scrub;
   std::atomic<uint64_t> audit_dropped{0};  // records
   std::atomic<bool> audit_failing{false};
+  // Written by the control loop: the bits of Symptoms.
+  std::atomic<uint64_t> symptoms{0};
   // Set by the node at its start. If it is not 0, this node's state is damaged or wrong. It
   // serves no clients until a snapshot that reaches this index has replaced that state.
   std::atomic<uint64_t> rebuild_from{0};

@@ -354,8 +354,9 @@ void RaftStage::handle(Tick&) {
   maintenance_.propose();
   disk_handover_.advance(clock_.monotonic());
   state_.additions_stop.store(disk_handover_.additions_stop(), std::memory_order_relaxed);
-  administration_.measured_disk({state_.disk_used_bytes.load(), state_.disk_free_bytes.load()},
-                                ticks_.now());
+  administration_.know_vitals(
+      {state_.disk_used_bytes.load(), state_.disk_free_bytes.load(), {state_.symptoms.load()}},
+      ticks_.now());
   writes_.tick();
   applier_->tick();
   tail_.tick();

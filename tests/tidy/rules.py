@@ -92,7 +92,7 @@ EVERYTHING = [*MODULES, "tests", "benchmarks"]
 
 # The folders of src/server from the bottom: a file includes none above its own. The files beside
 # them are below all of them.
-SERVER_FOLDERS = ["topology", "session", "watch", "reads", "writes", "settings", "cache"]
+SERVER_FOLDERS = ["topology", "health", "session", "watch", "reads", "writes", "settings", "cache"]
 SERVER_FOLDERS += ["channel", "messages", "client", "rdb", "commands"]
 
 # A library, how code names it, and the one module that may (its tests and benchmarks may too).

@@ -11,8 +11,10 @@
 #include "raft/configuration.h"
 #include "replica/members/readiness.h"
 #include "replica/raft_stage.h"
+#include "server/client/cluster/cluster_share.h"
 #include "server/client/dispatch/dispatcher.h"
 #include "server/client/loop_group.h"
+#include "server/health/examination.h"
 
 namespace kvorum::server {
 
@@ -20,7 +22,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kScrapePatience{500};
 constexpr std::chrono::seconds kAliveAfterLook{10};
-constexpr uint64_t kReadyWindowMsMin = 1000;
 // Long enough for a new member to link to all others.
 constexpr std::chrono::seconds kLearnerAbsentAfter{5};
 
@@ -88,6 +89,9 @@ void HttpPort::look(const storage::StoreStats& store) {
     });
   };
   node_.raft.post(replica::RaftStage::Inspect{std::move(inspect)});
+  examine_cluster(node_, [this](Examination found) {
+    service_.post([this, problems = std::move(found.problems)] { samples_.problems = problems; });
+  });
 }
 
 void HttpPort::look_at_own_place(const std::vector<raft::NodeId>& reached) {
@@ -108,11 +112,7 @@ void HttpPort::look_at_own_place(const std::vector<raft::NodeId>& reached) {
 http::Health HttpPort::health() const {
   const replica::NodeState& state = node_.state;
   const Monotonic now = node_.clock.monotonic();
-  const std::chrono::milliseconds window(
-      std::max(kReadyWindowMsMin, 2 * config_->raft.election_timeout_ms));
-  const Monotonic confirmed(std::max(state.up_to_date_ns.load(), state.occupied_ns.load()));
-  const bool current = now.count() < state.lease_until_ns.load() ||
-                       (confirmed.count() != 0 && now - confirmed < window);
+  const bool current = is_current(state, *config_, now);
   const bool alive = now - looked_at_ < kAliveAfterLook;
   const bool serves = alive && serving_.load() && !state.joining();
   const bool read_replica = raft::is_replica(samples_.raft.configuration, samples_.raft.id);
@@ -133,9 +133,19 @@ void HttpPort::scrape(Scraped done) {
   for (size_t number = 0; number < loops_.size(); ++number) {
     if (std::exchange(loops_[number].asked, true)) continue;
     node_.loops.loop(number).post_task([this, number](LoopServices& loop) {
+      if (number == 0) sample_databases(loop);
       service_.post([this, number, stats = loop.collect_stats()] { loop_answered(number, stats); });
     });
   }
+}
+
+// On the thread of that loop.
+void HttpPort::sample_databases(LoopServices& loop) {
+  service_.post([this, databases = count_keys(loop.part<LocalReader>()),
+                 pools = loop.part<ClusterShare>().settings().caches().pools()] {
+    samples_.databases = databases;
+    samples_.cache_pools = pools;
+  });
 }
 
 void HttpPort::loop_answered(size_t number, const LoopStats& stats) {

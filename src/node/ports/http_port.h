@@ -13,6 +13,8 @@
 
 namespace kvorum::server {
 
+class LoopServices;
+
 class HttpPort final : private http::Backend {
  public:
   // `serving`: whether the node has finished its start.
@@ -53,6 +55,7 @@ class HttpPort final : private http::Backend {
   bool needs_connection(const std::vector<std::string>& words) const override;
   void accept(net::Fd socket, const net::Endpoints& client) override;
   void look_at_own_place(const std::vector<raft::NodeId>& reached);
+  void sample_databases(LoopServices& loop);
   void loop_answered(size_t number, const LoopStats& stats);
   void finish_scrapes();
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "client/instance_details.h"
 #include "frontend/http/metrics_text.h"
@@ -9,6 +10,7 @@
 #include "replica/archive_feed.h"
 #include "replica/members/membership.h"
 #include "server/peer_services.h"
+#include "server/process_memory.h"
 
 namespace kvorum::server {
 
@@ -21,6 +23,7 @@ void process_metrics(http::MetricsText& out, const NodeIdentity& identity,
                          identity.cluster),
              1);
   out.gauge("start_time_seconds", identity.started_at / 1000, "Unix time of the start.");
+  out.gauge("resident_memory_bytes", process_memory("VmRSS"), "Memory that the process occupies.");
   out.gauge("ready", samples.ready, "Whether this node serves clients and is up to date.");
   out.gauge("unresponsive_parts", samples.unresponsive_parts, "Parts whose metrics are outdated.");
   out.begin("certificate_expiry_timestamp_seconds", "gauge", "When a certificate expires.");
@@ -28,6 +31,47 @@ void process_metrics(http::MetricsText& out, const NodeIdentity& identity,
     out.sample(http::label("use", expiry.use),
                static_cast<uint64_t>(std::max<int64_t>(expiry.unix_s, 0)));
   }
+}
+
+void problem_metrics(http::MetricsText& out, const std::vector<Problem>& problems) {
+  out.begin("problem", "gauge", "1 for each problem that this node finds in its cluster.");
+  for (const ProblemKind& kind : problem_kinds()) {
+    if (std::ranges::count(problems, kind.name, &Problem::name) == 0)
+      out.sample(http::label("problem", kind.name), 0);
+  }
+  // A successor has the address of the member that it replaces.
+  std::set<std::string> series;
+  for (const Problem& problem : problems) {
+    series.insert(fmt::format("{},{},{}", http::label("problem", problem.name),
+                              http::label("level", name_of(problem.severity)),
+                              http::label("subject", problem.subject)));
+  }
+  for (const std::string& labels : series) out.sample(labels, 1);
+}
+
+void database_metrics(http::MetricsText& out, const MetricSamples& samples) {
+  using Counts = command::Databases::Counts;
+  const auto by_database = [&](std::string_view name, auto count, const char* help) {
+    out.begin(name, "gauge", help);
+    for (const auto& [number, counts] : samples.databases) {
+      out.sample(http::label("db", std::to_string(number)), counts.*count);
+    }
+  };
+  by_database("database_keys", &Counts::keys, "Keys in a database.");
+  by_database("database_expiring_keys", &Counts::expiring, "Its keys with a deadline.");
+  const auto by_pool = [&](std::string_view name, auto bytes_of, const char* help) {
+    out.begin(name, "gauge", help);
+    for (const command::CachePool& pool : samples.cache_pools) {
+      out.sample(http::label("db", pool.database ? std::to_string(*pool.database) : "shared"),
+                 bytes_of(pool));
+    }
+  };
+  by_pool(
+      "eviction_used_bytes", [](const command::CachePool& pool) { return pool.bytes; },
+      "Size of the data in a cache.");
+  by_pool(
+      "eviction_limit_bytes", [](const command::CachePool& pool) { return pool.limit.max_bytes; },
+      "Size at which a cache evicts keys.");
 }
 
 std::string_view role_label(bool leads, const raft::CoreStatus& status) {
@@ -278,6 +322,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
                          const MetricSamples& samples) {
   http::MetricsText out;
   process_metrics(out, node.identity, samples);
+  problem_metrics(out, samples.problems);
   raft_metrics(out, node.state, samples.raft);
   out.gauge("raft_rival_clusters", node.peers.rivals().size(),
             "Other clusters that serve the same data after a takeover.");
@@ -285,6 +330,7 @@ std::string metrics_text(const NodeServices& node, const Config& config,
             "Members that have committed writes which this node lacks.");
   lag_metrics(out, node, samples);
   storage_metrics(out, node.state, config, samples);
+  database_metrics(out, samples);
   archive_metrics(out, node);
   client_metrics(out, config, samples.loops);
   error_metrics(out, samples.loops);

@@ -11,6 +11,8 @@
 #include "node/certificates.h"
 #include "node/ports/registry_counters.h"
 #include "raft/core.h"
+#include "server/commands/info.h"
+#include "server/health/problems.h"
 #include "server/loop_stats.h"
 #include "server/node_services.h"
 
@@ -21,7 +23,10 @@ struct MetricSamples {
   LoopStats loops;
   raft::CoreStatus raft;
   UnixMillis raft_time = 0;  // the cluster time of that sample
+  std::vector<Problem> problems;
   storage::StoreStats store;
+  KeyCounts databases;
+  std::vector<command::CachePool> cache_pools;
   std::vector<Certificates::Expiry> certificates;
   std::shared_ptr<const kvorum::dns::Counters> dns = std::make_shared<kvorum::dns::Counters>();
   std::shared_ptr<const kvorum::consul::Counters> consul =

@@ -18,8 +18,12 @@ constexpr uint64_t kAskEveryTicks = 100;
 // Limit for changes in progress. Members send theirs to the leader, and a faulty member must not
 // fill its memory.
 constexpr size_t kChangesMax = 1000;
+// Each attempt to transfer leadership holds up the writes for an election timeout.
+constexpr uint32_t kTransferAttemptsMax = 3;
+constexpr std::string_view kNotTakenOver = "TRYAGAIN the other node did not take over in time";
 
 constexpr NoteType<uint64_t, uint64_t> kDiskUseNote{"disk-use"};
+constexpr NoteType<uint64_t, uint64_t, uint64_t> kVitalsNote{"disk-use"};
 constexpr NoteType<raft::Index> kCheckLaterNote{"check-later"};
 constexpr NoteType<raft::Index, uint64_t> kCheckedNote{"checked"};
 
@@ -64,7 +68,9 @@ void Administration::answered(const peer::Answer& answer) {
     change->why_not_yet = "this node does not have the cluster's newest users yet: ask another";
     return;
   }
-  if (!answer.ok && answer.text.starts_with("TRYAGAIN")) {
+  const bool gives_up =
+      answer.text == kNotTakenOver && ++change->failed_transfers == kTransferAttemptsMax;
+  if (!answer.ok && answer.text.starts_with("TRYAGAIN") && !gives_up) {
     change->asked = 0;
     change->why_not_yet = answer.text.substr(answer.text.find(' ') + 1);
     return;
@@ -87,7 +93,8 @@ void Administration::linked(raft::NodeId node) {
 void Administration::reported(raft::NodeId from, const AdminWords& report) {
   levels_.hear(from, report, core_.configuration());
   if (const auto use = kDiskUseNote.read(report))
-    disks_[from] = {std::get<0>(*use), std::get<1>(*use)};
+    vitals_[from] = {std::get<0>(*use), std::get<1>(*use)};
+  if (const auto all = kVitalsNote.read(report)) vitals_[from].symptoms = {std::get<2>(*all)};
   if (const auto later = kCheckLaterNote.read(report)) check_.excuse(from, std::get<0>(*later));
   if (const auto checked = kCheckedNote.read(report))
     check_.reported(from, std::get<0>(*checked), std::get<1>(*checked));
@@ -101,17 +108,18 @@ void Administration::checked_here(raft::Index index, std::optional<uint64_t> has
   hash ? check_.reported_here(index, *hash, std::move(next)) : check_.excuse(core_.leader(), index);
 }
 
-void Administration::measured_disk(DiskUse disk, uint64_t tick) {
-  if (disk.used_bytes == 0 || core_.leader() == raft::kNoNode) return;
+void Administration::know_vitals(Vitals own, uint64_t tick) {
+  if (own.disk_used_bytes == 0 || core_.leader() == raft::kNoNode) return;
   const bool leads = core_.role() == raft::Role::kLeader;
-  if (leads) disks_[core_.leader()] = disk;
-  if (tick < disk_told_at_ + kAskEveryTicks) return;
-  disk_told_at_ = tick;
-  std::erase_if(disks_, [&](const auto& known) {
+  if (leads) vitals_[core_.leader()] = own;
+  if (tick < vitals_told_at_ + kAskEveryTicks) return;
+  vitals_told_at_ = tick;
+  std::erase_if(vitals_, [&](const auto& known) {
     return !leads || raft::find_member(core_.configuration().members, known.first) == nullptr;
   });
   if (leads) return;
-  ask_(core_.leader(), {0, kDiskUseNote(disk.used_bytes, disk.free_bytes)});
+  ask_(core_.leader(),
+       {0, kVitalsNote(own.disk_used_bytes, own.disk_free_bytes, own.symptoms.bits)});
 }
 
 void Administration::committed(raft::EntryId id) {
@@ -179,7 +187,7 @@ std::optional<Administration::End> Administration::go_on(Change& change) {
       return End{true, fmt::format("{}", core_.leader())};
     }
     if (leads && core_.status().transfer_target == raft::kNoNode) {
-      return End{false, "TRYAGAIN the other node did not take over in time"};
+      return End{false, std::string(kNotTakenOver)};
     }
     return std::nullopt;
   }

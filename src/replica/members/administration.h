@@ -52,8 +52,8 @@ class Administration {
   void linked(raft::NodeId node);
   void reported(raft::NodeId from, const AdminWords& report);
   // Called at every tick. Now and then it tells the leader, in a note:
-  //   note = "disk-use" <used bytes> <free bytes>
-  void measured_disk(DiskUse disk, uint64_t tick);
+  //   note = "disk-use" <used bytes> <free bytes> [<bits of the symptoms>]
+  void know_vitals(Vitals own, uint64_t tick);
   // This node has the hash of its state at a check (see StateCheck). Without a hash, it cannot take
   // part because of a checkpoint.
   void checked_here(raft::Index index, std::optional<uint64_t> hash, std::string next);
@@ -83,10 +83,11 @@ class Administration {
     std::optional<raft::EntryId> proposed;
     bool joint = false;                      // `proposed` is only the first of two steps
     bool leaving_joint = false;              // the first step is committed
-    std::optional<uint64_t> roll_call_tick;  // since when it waits for the new voters to answer
+    std::optional<uint64_t> roll_call_tick;  // since when it waits for voters to answer
     uint64_t asked = 0;
     raft::NodeId asked_whom;
     bool transferring = false;
+    uint32_t failed_transfers = 0;
     uint64_t check = 0;       // the pass of StateCheck to wait for
     std::string why_not_yet;  // why it could not be started yet
   };
@@ -119,6 +120,7 @@ class Administration {
   // `target` lacks the vote of `id`, if that has one.
   std::optional<End> propose_without_vote(Change& change, raft::NodeId id,
                                           raft::Configuration target);
+  std::optional<End> await_successor(Change& change, raft::NodeId successor);
   std::string why_not_added(const AddMember& request) const;
   // The end of a request for what is in the newest configuration already.
   std::optional<End> once_settled() const;
@@ -131,8 +133,8 @@ class Administration {
   std::list<Change> changes_;
   uint64_t last_request_ = 0;
   FeatureLevels levels_;
-  MemberDisks disks_;
-  uint64_t disk_told_at_ = 0;
+  MemberVitals vitals_;
+  uint64_t vitals_told_at_ = 0;
   StateCheck check_;
   raft::NodeId level_held_back_by_;
   uint64_t users_version_ = 0;

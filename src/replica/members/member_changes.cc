@@ -19,7 +19,7 @@ namespace kvorum::replica {
 
 namespace {
 
-// How long a change of voters waits for a majority of the new voters to answer.
+// How long a change waits for a majority of the new voters to answer, or for a new leader to.
 constexpr uint64_t kRollCallTicks = 300;
 // The state remembers the last batch of each member. Some places are left for successors.
 constexpr size_t kMembersMax = storage::kProposersMax - 4;
@@ -271,9 +271,23 @@ std::optional<Administration::End> Administration::propose_without_vote(
   return propose_voters(change, std::move(target));
 }
 
+std::optional<Administration::End> Administration::await_successor(Change& change,
+                                                                   raft::NodeId successor) {
+  if (!change.roll_call_tick) change.roll_call_tick = tick_;
+  const bool may_turn_up =
+      !is_gone(core_.status(), successor) && tick_ - *change.roll_call_tick < kRollCallTicks;
+  if (may_turn_up) return std::nullopt;
+  return End{false, fmt::format("ERR {}, so it cannot lead", change.why_not_yet)};
+}
+
 std::optional<Administration::End> Administration::start(Change& change,
                                                          const TransferLeadership& request) {
   if (request.to == core_.status().id) return End{true, fmt::format("{}", request.to)};
+  // Writes wait during a transfer, so none begins that is bound to fail.
+  if (raft::contains(core_.configuration().voters, request.to)) {
+    change.why_not_yet = not_ready(core_.status(), request.to);
+    if (!change.why_not_yet.empty()) return await_successor(change, request.to);
+  }
   if (Status begun = core_.transfer_leadership(request.to); !begun) {
     return End{false, "ERR " + begun.error().message};
   }
@@ -289,7 +303,7 @@ std::optional<Administration::End> Administration::start(Change& change, const C
 }
 
 std::optional<Administration::End> Administration::start(Change&, const DescribeMembers&) {
-  return End{true, report_on_members(core_.status(), levels_, check_, disks_, now_)};
+  return End{true, report_on_members(core_.status(), levels_, check_, vitals_, now_)};
 }
 
 std::optional<Administration::End> Administration::start(Change&, const CheckUsersVersion&) {

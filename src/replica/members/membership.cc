@@ -26,17 +26,11 @@ constexpr uint32_t kSilentTicksUntilReplaced = 100;
 constexpr std::array kFacts{
     "match_index",    "lag",         "last_contact_ticks", "supports_level",
     "equal_at_index", "why_learner", "disk_used_bytes",    "disk_free_bytes",
-    "lag_ms"};
+    "lag_ms",         "symptoms"};
 
 const raft::PeerStatus* find_progress(const raft::CoreStatus& leader, raft::NodeId id) {
   auto progress = std::ranges::find(leader.progress, id, &raft::PeerStatus::id);
   return progress == leader.progress.end() ? nullptr : &*progress;
-}
-
-bool is_gone(const raft::CoreStatus& leader, raft::NodeId id) {
-  const raft::PeerStatus* progress = find_progress(leader, id);
-  return progress != nullptr && !progress->recently_active &&
-         progress->ticks_since_contact >= kSilentTicksUntilReplaced;
 }
 
 // The other members with the peer address of `member`.
@@ -95,6 +89,12 @@ std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner) {
                        learner);
   }
   return {};
+}
+
+bool is_gone(const raft::CoreStatus& leader, raft::NodeId id) {
+  const raft::PeerStatus* progress = find_progress(leader, id);
+  return progress != nullptr && !progress->recently_active &&
+         progress->ticks_since_contact >= kSilentTicksUntilReplaced;
 }
 
 std::vector<raft::NodeId> ready_learners(const raft::CoreStatus& leader) {
@@ -226,14 +226,15 @@ std::vector<raft::Member> members_to_show(const raft::CoreStatus& status) {
 }
 
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
-                              const StateCheck& check, const MemberDisks& disks, UnixMillis now) {
+                              const StateCheck& check, const MemberVitals& vitals, UnixMillis now) {
   std::string report;
   for (const raft::Member& member : leader.configuration.members) {
     const raft::PeerStatus* progress = find_progress(leader, member.id);
     const raft::Index match = member.id == leader.id ? leader.persisted
                               : progress != nullptr  ? progress->match
                                                      : raft::Index();
-    const auto disk = disks.find(member.id);
+    const auto told = vitals.find(member.id);
+    const bool is_known = told != vitals.end();
     const std::array<std::string, kFacts.size()> values{
         fmt::format("{}", match),
         std::to_string(leader.last.index.value() - match.value()),
@@ -241,9 +242,10 @@ std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevel
         fmt::to_string(levels.supported_by(member.id, leader.configuration)),
         fmt::format("{}", check.equal_at(member.id)),
         why_learner(leader, member.id),
-        disk == disks.end() ? "unknown" : std::to_string(disk->second.used_bytes),
-        disk == disks.end() ? "unknown" : std::to_string(disk->second.free_bytes),
-        std::to_string(progress != nullptr ? lag_ms(*progress, now) : 0)};
+        is_known ? std::to_string(told->second.disk_used_bytes) : "unknown",
+        is_known ? std::to_string(told->second.disk_free_bytes) : "unknown",
+        std::to_string(progress != nullptr ? lag_ms(*progress, now) : 0),
+        is_known ? told->second.symptoms.names() : ""};
     report += fmt::format("{}", member.id);
     for (size_t i = 0; i < kFacts.size(); ++i)
       report += fmt::format("\t{}\t{}", kFacts[i], values[i]);

@@ -17,11 +17,14 @@
 #include "raft/core.h"
 #include "replica/members/feature_levels.h"
 #include "replica/members/state_check.h"
+#include "replica/members/symptoms.h"
 
 namespace kvorum::replica {
 
-// Why a learner is not ready to vote; empty when it is.
+// Why a member is not ready to vote or to lead; empty when it is.
 std::string not_ready(const raft::CoreStatus& leader, raft::NodeId learner);
+// Whether a member has not answered for a while.
+bool is_gone(const raft::CoreStatus& leader, raft::NodeId id);
 // The learners that are ready, except successors and replicas.
 std::vector<raft::NodeId> ready_learners(const raft::CoreStatus& leader);
 // The learners to promote now, together. Often none.
@@ -60,18 +63,20 @@ uint64_t lag_ms(const raft::PeerStatus& progress, UnixMillis now);
 // The members of the newest configuration, and those whose removal is not committed yet.
 std::vector<raft::Member> members_to_show(const raft::CoreStatus& status);
 
-struct DiskUse {
-  uint64_t used_bytes = 0;
-  uint64_t free_bytes = 0;
+// What a member tells the leader about itself.
+struct Vitals {
+  uint64_t disk_used_bytes = 0;
+  uint64_t disk_free_bytes = 0;
+  Symptoms symptoms{};
 };
-using MemberDisks = std::map<raft::NodeId, DiskUse>;
+using MemberVitals = std::map<raft::NodeId, Vitals>;
 
 // What only a leader knows of each member, for RAFT MEMBERS.
 //   report = line*
 //   line   = id {TAB name TAB value} LF
 // Other versions may add names.
 std::string report_on_members(const raft::CoreStatus& leader, const FeatureLevels& levels,
-                              const StateCheck& check, const MemberDisks& disks = {},
+                              const StateCheck& check, const MemberVitals& vitals = {},
                               UnixMillis now = 0);
 using MemberFacts = std::vector<std::pair<std::string, std::string>>;
 // What the report says about `member`. Without a report (empty), every value is "unknown".

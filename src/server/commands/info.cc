@@ -192,6 +192,7 @@ void persistence_section(Report& report) {
   report.field("store_file_bytes", store.file_bytes);
   report.field("store_damaged", state.scrub.damaged.load() ? 1 : 0);
   report.field("store_last_scrub_time", state.scrub.intact_unix_s.load());
+  report.field("backup_dir", backup_folder_of(report.config));
   report.field("checkpoints", state.checkpoints.load());
   report.field("checkpoint_last_ms", store.checkpoint_last_ms);
 }

@@ -17,6 +17,7 @@
 #include "server/client/client_context.h"
 #include "server/commands/archive_commands.h"
 #include "server/commands/command_rows.h"
+#include "server/commands/health_commands.h"
 #include "server/commands/leader_requests.h"
 #include "server/commands/shared_steps.h"
 #include "server/node_services.h"
@@ -90,40 +91,6 @@ void status(ClientContext& client, Args) {
     responder.reply(
         [&](resp::ReplyWriter& reply) { write_text_map(reply, describe(status, node)); });
   }});
-}
-
-// A change shows once it is committed. Until then, the cluster may still need the old voters.
-void write_members(resp::ReplyWriter& reply, const raft::CoreStatus& status,
-                   std::string_view report, const PeerServices& peers) {
-  const std::vector<raft::Member> members = replica::members_to_show(status);
-  reply.array(members.size());
-  for (const raft::Member& member : members) {
-    std::vector<Pair> pairs = {
-        {"id", fmt::format("{}", member.id)},
-        {"peer_address", member.peer_address},
-        {"client_address", member.client_address},
-        {"kind", std::string(replica::kind_of(status, member))},
-        {"leader", member.id == status.leader ? "yes" : "no"},
-    };
-    const replica::MemberFacts facts = replica::facts_about(member.id, report);
-    for (const auto& [name, value] : facts) pairs.push_back({name, value});
-    pairs.push_back({"reachable", peers.reaches(member.id) ? "yes" : "no"});
-    pairs.push_back({"site", member.site});
-    write_text_map(reply, pairs);
-  }
-}
-
-// Every node knows who the members are and which of them it reaches. Only the leader knows more.
-void members(ClientContext& client, Args) {
-  NodeServices& node = client.node();
-  const auto told = [responder = client.reply_later(), &node](bool ok, const std::string& text) {
-    node.raft.post(replica::RaftStage::Inspect{
-        [responder, &node, report = ok ? text : ""](const raft::CoreStatus& status) {
-          responder.reply(
-              [&](resp::ReplyWriter& reply) { write_members(reply, status, report, node.peers); });
-        }});
-  };
-  node.raft.post(replica::RaftStage::Change{replica::DescribeMembers{}, told});
 }
 
 void snapshot(ClientContext& client, Args) {
@@ -278,6 +245,8 @@ constexpr std::string_view kRaftHelp[] = {
     "    This node's role, term, leader, indexes, lease, log and snapshot.",
     "MEMBERS",
     "    Every member with its addresses, kind, how far it is, and why a learner is one.",
+    "HEALTH",
+    "    The cluster's problems, each with its consequence and its remedy, and the members.",
     "ADD <peer address>",
     "    Add the node that waits there, started with --join, as a learner. Learners that have "
     "caught",
@@ -334,7 +303,11 @@ constexpr CommandSpec kRaftRows[] = {
     local_row(kServerAdmin.with(kLoadingStale).while_joining(), "raft|status", 2, "7.0.0", "O(1)",
               "This node's role, term, leader, indexes, log and snapshot", "", status),
     local_row(kServerAdmin.with(kLoadingStale).while_joining(), "raft|members", 2, "7.0.0",
-              "O(N) where N is the number of members", "The members of the cluster", "", members),
+              "O(N) where N is the number of members", "The members of the cluster", "",
+              show_members),
+    local_row(kServerAdmin.with(kLoadingStale).while_joining(), "raft|health", 2, "7.0.0",
+              "O(N) where N is the number of members", "The problems of the cluster", "",
+              show_health),
     local_row(kLeaderAdmin, "raft|add", 3, "7.0.0", "O(1), and as long as the change takes",
               "Add a node as a learner", "peer-address", add),
     local_row(kServerAdmin.needs(command::Needs::kAllWrites), "raft|secret", 2, "7.0.0", "O(1)",

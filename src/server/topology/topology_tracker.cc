@@ -51,7 +51,8 @@ TopologyTracker::TopologyTracker(NodeServices& node, Published published, OwnAdd
       published_(std::move(published)),
       own_address_(std::move(own_address)),
       config_(node.settings.snapshot()),
-      asks_leader_(published_ != nullptr || config_->server.mode == ServerMode::kCluster),
+      asks_leader_(published_ != nullptr || config_->server.mode == ServerMode::kCluster ||
+                   config_->consul.port != 0),
       down_after_(std::max(std::chrono::milliseconds(1000),
                            std::chrono::milliseconds(kElectionTimeoutsUntilDown *
                                                      config_->raft.election_timeout_ms))) {

@@ -40,7 +40,7 @@ class TopologyTracker {
   const Published published_;
   const OwnAddress own_address_;
   const std::shared_ptr<const Config> config_;
-  // Only Cluster clients and `published_` need a follower to know the health of other members.
+  // Only Cluster clients, Consul's and `published_` need a follower to know the members' health.
   const bool asks_leader_;
   const std::chrono::milliseconds down_after_;
   std::atomic<bool> asking_{false};
