@@ -97,7 +97,8 @@ JudgedInstance RegistryReader::describe(const Record& record, Record::Parsed par
   } else if (instance.health != Health::kPassing && record.maintenance == nullptr) {
     const std::string_view leaf = worst_check(record).leaf;
     const Check& check = *std::ranges::find(instance.details.checks, leaf, leaf_of);
-    instance.failing_check = Check{.kind = check.kind, .id = check.id, .initial = check.initial};
+    instance.failing_check =
+        Check{.kind = check.kind, .id = check.id, .name = check.name, .initial = check.initial};
   }
   return instance;
 }

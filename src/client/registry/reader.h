@@ -24,7 +24,7 @@ struct JudgedInstance {
   InstanceDetails details;
   Health health = Health::kPassing;  // with that of its node
   // What explains `health`, unless the instance is in maintenance. At most one of them is set.
-  std::optional<Check> failing_check;  // only with what CheckState::of() needs
+  std::optional<Check> failing_check;  // only its name, and what CheckState::of() needs
   std::string node_failure;            // a sentence
 };
 

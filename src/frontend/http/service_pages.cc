@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <utility>
 
 #include "base/letter_case.h"
@@ -16,7 +17,8 @@ namespace kvorum::http {
 namespace {
 
 constexpr size_t kRowsPerPage = 50;
-constexpr std::string_view kCheckKinds[] = {"http", "tcp", "ttl", "external"};
+constexpr std::string_view kCheckKinds[] = {"http", "tcp", "ttl", "external", "grpc", "script"};
+static_assert(std::size(kCheckKinds) == static_cast<size_t>(client::Check::Kind::kScript) + 1);
 
 struct RowFilter {
   bool matches(std::string_view text) const {
@@ -70,21 +72,35 @@ class RegistryPage : public RegistryScan {
     return client::CheckState::of(*check, state(instance, client::leaf_of(*check))).output;
   }
 
+  // Whether it passes only because it has no result yet.
+  bool is_pending(const JudgedInstance& instance, const client::Check& check) const {
+    return !state(instance, client::leaf_of(check)) &&
+           client::CheckState::of(check, std::nullopt).health == client::Health::kPassing;
+  }
+  bool is_pending(const JudgedInstance& instance) const {
+    return instance.health == client::Health::kPassing &&
+           std::ranges::any_of(instance.details.checks, [&](const client::Check& check) {
+             return is_pending(instance, check);
+           });
+  }
+
   // The members that describe the health of an instance.
-  std::string json_health(const JudgedInstance& instance) const {
+  std::string json_health(const JudgedInstance& instance, bool pending) const {
+    const std::optional<client::Check>& failing = instance.failing_check;
+    const std::string check = !failing ? "" : failing->name.empty() ? failing->id : failing->name;
     const auto [time_ms, output] = last_failure(instance);
     const auto or_null = [](const std::string& text) {
       return text.empty() ? "null" : json_string(text);
     };
     return fmt::format(
         R"("name":{},"id":{},"node":{},"states":{},"health":"{}","output":{},"maintenance":{},)"
-        R"("last_failure":{})",
+        R"("last_failure":{},"failing_check":{},"pending":{})",
         json_string(instance.name), or_null(instance.id), or_null(instance.node),
         json_string(instance.states), client::name_of(instance.health),
         json_string(output_of(instance)), state(instance, client::kMaintenanceLeaf).has_value(),
-        time_ms == 0
-            ? "null"
-            : fmt::format(R"({{"time_ms":{},"output":{}}})", time_ms, json_string(output)));
+        time_ms == 0 ? "null"
+                     : fmt::format(R"({{"time_ms":{},"output":{}}})", time_ms, json_string(output)),
+        or_null(check), pending);
   }
 
   // The instances that are not passing, whatever the filter shows.
@@ -108,8 +124,9 @@ class ServicePage final : public RegistryPage {
  private:
   struct Summary {
     std::array<size_t, 3> counts{};  // by health
-    JudgedInstance worst;            // among equals, the one that failed last
-    std::pair<client::Health, uint64_t> rank{};
+    size_t pending = 0;
+    JudgedInstance worst;  // among equals, a pending one, or the one that failed last
+    std::tuple<client::Health, bool, uint64_t> rank{};
     size_t bytes = 0;
     bool left_out = false;
   };
@@ -121,13 +138,17 @@ class ServicePage final : public RegistryPage {
     if (!filter().matches(instance.service)) return;
     Summary& summary = services_[instance.service];
     ++summary.counts[static_cast<size_t>(instance.health)];
-    const std::pair rank(instance.health, last_failure(instance).first);
+    const bool pending = is_pending(instance);
+    summary.pending += pending ? 1 : 0;
+    const std::tuple rank(instance.health, pending, last_failure(instance).first);
     if (!summary.worst.name.empty() && rank <= summary.rank) return;
     // There may be as many services as instances, so keep only what json_health() needs.
     instance.details = {};
     bytes_ -= summary.bytes;
     summary.bytes = sizeof(Row) + 4 * instance.states.size() + instance.node_failure.size() +
-                    (instance.failing_check ? instance.failing_check->id.size() : 0);
+                    (instance.failing_check
+                         ? instance.failing_check->id.size() + instance.failing_check->name.size()
+                         : 0);
     bytes_ += summary.bytes;
     summary.rank = rank;
     summary.worst = std::move(instance);
@@ -143,7 +164,7 @@ class ServicePage final : public RegistryPage {
     std::vector<const JudgedInstance*> shown;
     for (const Row& row : services_) {
       const Summary& summary = row.second;
-      if (summary.rank.first < filter().least && !summary.left_out) continue;
+      if (summary.worst.health < filter().least && !summary.left_out) continue;
       if (!filter().shows(total++)) continue;
       rows.push_back(&row);
       if (!summary.worst.name.empty()) shown.push_back(&summary.worst);
@@ -157,10 +178,14 @@ class ServicePage final : public RegistryPage {
 
   std::string json_service(const std::string& name, const Summary& summary) const {
     return fmt::format(
-        R"({{"name":{},"passing":{},"warning":{},"critical":{},"left_out":{},"worst":{}}})",
+        R"({{"name":{},"passing":{},"warning":{},"critical":{},"left_out":{},"worst":{},)"
+        R"("pending":{}}})",
         json_string(name), summary.counts[0], summary.counts[1], summary.counts[2],
         summary.left_out,
-        summary.worst.name.empty() ? "null" : fmt::format("{{{}}}", json_health(summary.worst)));
+        summary.worst.name.empty()
+            ? "null"
+            : fmt::format("{{{}}}", json_health(summary.worst, std::get<bool>(summary.rank))),
+        summary.pending);
   }
 
   std::map<std::string, Summary> services_;
@@ -197,10 +222,12 @@ class InstancePage final : public RegistryPage {
 
   std::string json_check(const JudgedInstance& instance, const client::Check& check) const {
     const auto found = client::CheckState::of(check, state(instance, client::leaf_of(check)));
-    return fmt::format(R"({{"id":{},"name":{},"kind":"{}","target":{},"health":"{}","output":{}}})",
+    return fmt::format(R"({{"id":{},"name":{},"kind":"{}","target":{},"health":"{}","output":{},)"
+                       R"("pending":{}}})",
                        json_string(check.id), json_string(check.name),
                        kCheckKinds[static_cast<size_t>(check.kind)], json_string(check.target),
-                       client::name_of(found.health), json_string(found.output));
+                       client::name_of(found.health), json_string(found.output),
+                       is_pending(instance, check));
   }
 
   std::string json_instance(const JudgedInstance& instance) const {
@@ -216,9 +243,9 @@ class InstancePage final : public RegistryPage {
       append_item(checks, json_check(instance, check));
     return fmt::format(R"({{{},"address":{},"priority":{},"weight":{},"tags":[{}],"meta":{{{}}},)"
                        R"("checks":[{}],"problem":{}}})",
-                       json_health(instance), json_string(instance.endpoint.text()),
-                       details.priority, details.weight, tags, meta, checks,
-                       json_string(details.problem));
+                       json_health(instance, is_pending(instance)),
+                       json_string(instance.endpoint.text()), details.priority, details.weight,
+                       tags, meta, checks, json_string(details.problem));
   }
 
   std::vector<JudgedInstance> rows_;
