@@ -205,6 +205,9 @@ class Rendering(RenderCase):
         self.call("ACL", "SETUSER", "web", "on", "nopass", "~services/web/*", "+@all")
         errors = self.once(template, "--user", "web", pattern="services/*", status=1)
         self.assertIn("may not read 'services/_health/web/'", errors)
+        self.call("ACL", "SETUSER", "web", "-fetch")
+        errors = self.once(template, "--user", "web", pattern="services/*", status=1)
+        self.assertIn("allow the user FETCH", errors)
 
     def test_links_are_followed_to_new_targets(self):
         link = self.folder / "conf"

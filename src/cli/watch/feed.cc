@@ -64,16 +64,17 @@ Status Feed::check_readable(const std::vector<std::string>& keys) {
     const auto reply = client_.call(request);
     if (reply) {
       at += count;
-    } else if (!reply.error().denies_key()) {
-      // A user without FETCH cannot tell.
-      if (reply.error().kind == client::ErrorKind::kDenied) break;
+    } else if (reply.error().kind != client::ErrorKind::kDenied) {
       return failed(reply.error());
+    } else if (!reply.error().denies_key()) {
+      refused_ = true;
+      return fail("can't tell whether '{}' is missing or may not be read: allow the user FETCH",
+                  printable(keys[at]));
     } else if (count > 1) {
       count = 1;
     } else {
       refused_ = true;
-      return fail("the user may not read '{}', so the last values stay in use",
-                  printable(keys[at]));
+      return fail("the user may not read '{}', so nothing is updated", printable(keys[at]));
     }
   }
   return ok();
