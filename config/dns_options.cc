@@ -52,7 +52,8 @@ void add_dns(Rows& rows) {
       "Records that dynamic updates may change, as name or name/type, where one label may be *. "
       "If empty, all may be changed.");
   add("dns.cache_bytes", bytes(FIELD(dns.cache_bytes), 0, kTiB),
-      "Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half "
+      "Maximum memory for DNS records. Beyond it, the largest services are left out. 0 is "
+      "automatic: half "
       "of storage.cache_bytes, but at least 256 MiB.");
 }
 

@@ -53,10 +53,15 @@ std::string first_sentence(const std::string& doc) {
                                   : doc.substr(0, end);
 }
 
+std::string default_text(const Option& option) {
+  const std::string text = option.value.file_text(Config());
+  return option.doc.find("0 is automatic") != std::string::npos ? text + ": automatic" : text;
+}
+
 class Flags {
  public:
-  Flags() : app_("kvorum: a replicated, durable key-value server that speaks the Redis protocol") {
-    app_.name(std::string(kProgram));
+  Flags() : app_("Runs a node. It also accepts a redis.conf, and the flags of redis-server.") {
+    app_.name(fmt::format("{} run", kProgram));
     app_.allow_extras();
     app_.set_help_flag("");
     app_.get_formatter()->column_width(40);
@@ -120,8 +125,7 @@ class Flags {
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
         ->type_name(option.value.type)
         ->group(option.section())
-        ->description(
-            fmt::format("{} [{}]", first_sentence(option.doc), option.value.file_text(Config())));
+        ->description(fmt::format("{} [{}]", first_sentence(option.doc), default_text(option)));
     flags_.emplace_back(&option, flag);
   }
 
@@ -216,17 +220,17 @@ Startup configure(const CommandLine& line, const Flags& flags, GivenOptions& giv
 }  // namespace
 
 Startup start_up(int argc, const char* const* argv, std::string_view version,
-                 std::string_view more_help) {
+                 std::string_view help) {
   constexpr int kUsageError = 2;
   constexpr int kConfigError = 1;
   Flags flags;
   Errors errors;
   const CommandLine line = divide_command_line({argv, static_cast<size_t>(argc)});
   flags.parse(line.own, errors);
-  if (flags.help) return stop(0, flags.help_text() + std::string(more_help));
+  if (flags.help) return stop(0, help.empty() ? flags.help_text() : std::string(help));
   if (flags.version) return stop(0, fmt::format("{} {}\n", kProgram, version));
   if (!errors.empty()) {
-    errors.push_back(fmt::format("'{} --help' lists the flags", kProgram));
+    errors.push_back(fmt::format("'{} run --help' lists the flags", kProgram));
     return stop(kUsageError, "", errors);
   }
 

@@ -46,8 +46,8 @@ server:
   # machine) or yes (everybody).
   #enable_debug_command: no
 
-  # Number of client threads, which serve connections. 0 means (cores - 1) / 2, from 1 to 8, and at
-  # most one thread for each 256 MiB of storage.cache_bytes.
+  # Number of client threads, which serve connections. 0 is automatic: (cores - 1) / 2, from 1 to 8,
+  # and at most one thread for each 256 MiB of storage.cache_bytes.
   #io_threads: 0
 
   # Maximum number of simultaneous connections. Further ones are refused with an error.
@@ -81,14 +81,14 @@ server:
   #max_bulk_bytes: 512MiB
 
   # Maximum size of the writes that wait to be logged, for each client thread. Above it, the thread
-  # stops reading requests. 0 divides a sixteenth of storage.cache_bytes among the threads, and
-  # gives each 1 to 64 MiB.
+  # stops reading requests. 0 is automatic: the threads share a sixteenth of storage.cache_bytes,
+  # and each gets 1 to 64 MiB.
   #max_inflight_bytes: 0
 
   # Maximum total size of pending client data: incomplete or waiting commands, and unread replies.
-  # Above it, the clients with the most pending data get an error or are closed. 0 means a quarter
-  # of the machine's memory, up to 1280 MiB (256 MiB if storage.cache_bytes is set), but never less
-  # than a quarter of storage.cache_bytes.
+  # Above it, the clients with the most pending data get an error or are closed. 0 is automatic: a
+  # quarter of the machine's memory, up to 1280 MiB (256 MiB if storage.cache_bytes is set), but
+  # never less than a quarter of storage.cache_bytes.
   # CONFIG SET maxmemory-clients
   #max_pending_bytes: 0
 
@@ -313,8 +313,8 @@ dns:
   # empty, all may be changed.
   #update_names: []
 
-  # Maximum memory for DNS records. Beyond it, the largest services are left out. 0 means half of
-  # storage.cache_bytes, but at least 256 MiB.
+  # Maximum memory for DNS records. Beyond it, the largest services are left out. 0 is automatic:
+  # half of storage.cache_bytes, but at least 256 MiB.
   #cache_bytes: 0
 
 services:
@@ -452,8 +452,8 @@ raft:
   # slower than the others. 0 disables both rules.
   #disk_stall_ms: 2000
 
-  # TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 if server.port is
-  # 0.
+  # TCP port for the other members. 0 is automatic: server.port + 1000, or tls.port + 1000 if
+  # server.port is 0.
   #peer_port: 0
 
   # Peer addresses (host:port) of all members, separated by commas. Include this node, so that all
@@ -496,12 +496,13 @@ raft:
   # CONFIG SET raft.check_interval_s
   #check_interval_s: 300
 
-  # Maximum total size of uncommitted writes. Further writes wait. 0 means an eighth of
+  # Maximum total size of uncommitted writes. Further writes wait. 0 is automatic: an eighth of
   # storage.cache_bytes, from 4 to 64 MiB.
   #max_uncommitted_bytes: 0
 
   # Maximum size of applied log entries kept in memory for nodes that are behind. A node that is
-  # further behind receives a snapshot. 0 means an eighth of storage.cache_bytes, from 4 to 128 MiB.
+  # further behind receives a snapshot. 0 is automatic: an eighth of storage.cache_bytes, from 4 to
+  # 128 MiB.
   #max_tail_bytes: 0
 
   # Maximum size of the log that is kept on disk while a node receives a snapshot and catches up. If
@@ -516,9 +517,9 @@ reads:
   #default_consistency: lease
 
 storage:
-  # The node's memory budget for data, the log and events. The data on disk may be far larger. 0
-  # means (memory - 1 GiB) / 2, but at least 256 MiB, or half of the memory if there is less than
-  # 512 MiB. The memory is what the machine, its container and ulimit allow.
+  # The node's memory budget for data, the log and events. The data on disk may be far larger. 0 is
+  # automatic: (memory - 1 GiB) / 2, but at least 256 MiB, or half of the memory if there is less
+  # than 512 MiB. The memory is what the machine, its container and ulimit allow.
   #cache_bytes: 0
 
   # Maximum size of a key.

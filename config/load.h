@@ -42,9 +42,9 @@ struct Startup {
   std::string file;  // --config or the redis.conf as an absolute path; empty without one
   Errors notes;      // about Redis' options, for the node's log
 };
-// argv[0] is the program's name. `version` is printed by --version, `more_help` by --help after the
-// flags.
+// argv[0] is the program's name. --version prints `version`. --help prints `help`, or else lists
+// the flags.
 Startup start_up(int argc, const char* const* argv, std::string_view version,
-                 std::string_view more_help = {});
+                 std::string_view help = {});
 
 }  // namespace kvorum::config

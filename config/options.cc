@@ -68,7 +68,7 @@ void add_clients(Rows& rows) {
   threads.config_text = [](const Config& config) { return std::to_string(io_threads_of(config)); };
   rows.push_back(
       {"server.io_threads", "io-threads", "io-threads", kAtStart, std::move(threads),
-       "Number of client threads, which serve connections. 0 means (cores - 1) / 2, from "
+       "Number of client threads, which serve connections. 0 is automatic: (cores - 1) / 2, from "
        "1 to 8, and at most one thread for each 256 MiB of storage.cache_bytes."});
   rows.push_back(
       {"server.max_clients", "maxclients", "max-clients", kAtRunTime,
@@ -101,14 +101,16 @@ void add_clients(Rows& rows) {
   rows.push_back({"server.max_inflight_bytes", "server.max_inflight_bytes", "", kAtStart,
                   bytes(FIELD(server.max_inflight_bytes), 0, kTiB),
                   "Maximum size of the writes that wait to be logged, for each client thread. "
-                  "Above it, the thread stops reading requests. 0 divides a sixteenth of "
-                  "storage.cache_bytes among the threads, and gives each 1 to 64 MiB."});
+                  "Above it, the thread stops reading requests. 0 is automatic: the threads share "
+                  "a sixteenth of "
+                  "storage.cache_bytes, and each gets 1 to 64 MiB."});
   rows.push_back(
       {"server.max_pending_bytes", "maxmemory-clients", "", kAtRunTime,
        bytes(FIELD(server.max_pending_bytes), 0, kTiB),
        "Maximum total size of pending client data: incomplete or waiting commands, and unread "
-       "replies. Above it, the clients with the most pending data get an error or are closed. 0 "
-       "means a quarter of the machine's memory, up to 1280 MiB (256 MiB if storage.cache_bytes is "
+       "replies. Above it, the clients with the most pending data get an error or are closed. 0 is "
+       "automatic: a "
+       "quarter of the machine's memory, up to 1280 MiB (256 MiB if storage.cache_bytes is "
        "set), but never less than a quarter of storage.cache_bytes."});
   rows.push_back({"server.max_subscription_bytes", "server.max_subscription_bytes", "", kAtRunTime,
                   bytes(FIELD(server.max_subscription_bytes), kMiB, kTiB),
@@ -131,7 +133,7 @@ void add_clients(Rows& rows) {
                   "patterns or watches."});
 }
 
-void add_consensus(Rows& rows) {
+void add_node(Rows& rows) {
   rows.push_back(
       {"node.data_dir", "dir", "data-dir", kAtStart, path(FIELD(node.data_dir)),
        "Folder for the log and the data. Created if missing. Only one node can use it at a time."});
@@ -148,6 +150,9 @@ void add_consensus(Rows& rows) {
                                        {"valkey", static_cast<int64_t>(RdbFormat::kValkey)}}),
        "Server for which RDB exports are written: redis or valkey. It matters only for hash fields "
        "that expire, which the two servers store differently."});
+}
+
+void add_consensus(Rows& rows) {
   rows.push_back({"raft.tick_ms", "raft.tick_ms", "", kAtStart,
                   number(FIELD(raft.tick_ms), 1, 1000),
                   "Resolution of Raft's timers, in milliseconds."});
@@ -168,10 +173,11 @@ void add_consensus(Rows& rows) {
        "Milliseconds that a leader waits for its own disk to store a write that a majority has "
        "already stored. The leader then hands over to another node. It also hands over if its disk "
        "stays much slower than the others. 0 disables both rules."});
-  rows.push_back({"raft.peer_port", "raft.peer_port", "peer-port", kAtStart,
-                  number(FIELD(raft.peer_port), 0, 65535),
-                  "TCP port for the other members. 0 means server.port + 1000, or tls.port + 1000 "
-                  "if server.port is 0."});
+  rows.push_back(
+      {"raft.peer_port", "raft.peer_port", "peer-port", kAtStart,
+       number(FIELD(raft.peer_port), 0, 65535),
+       "TCP port for the other members. 0 is automatic: server.port + 1000, or tls.port + 1000 "
+       "if server.port is 0."});
   rows.push_back(
       {"raft.join", "raft.join", "join", kAtStart, words(FIELD(raft.join)),
        "Peer addresses (host:port) of all members, separated by commas. Include this node, so that "
@@ -213,14 +219,15 @@ void add_consensus(Rows& rows) {
 }
 
 void add_log_memory(Rows& rows) {
-  rows.push_back({"raft.max_uncommitted_bytes", "raft.max_uncommitted_bytes", "", kAtStart,
-                  bytes(FIELD(raft.max_uncommitted_bytes), 0, kTiB),
-                  "Maximum total size of uncommitted writes. Further writes wait. 0 means an "
-                  "eighth of storage.cache_bytes, from 4 to 64 MiB."});
+  rows.push_back(
+      {"raft.max_uncommitted_bytes", "raft.max_uncommitted_bytes", "", kAtStart,
+       bytes(FIELD(raft.max_uncommitted_bytes), 0, kTiB),
+       "Maximum total size of uncommitted writes. Further writes wait. 0 is automatic: an "
+       "eighth of storage.cache_bytes, from 4 to 64 MiB."});
   rows.push_back({"raft.max_tail_bytes", "raft.max_tail_bytes", "", kAtStart,
                   bytes(FIELD(raft.max_tail_bytes), 0, kTiB),
                   "Maximum size of applied log entries kept in memory for nodes that are behind. A "
-                  "node that is further behind receives a snapshot. 0 means an eighth of "
+                  "node that is further behind receives a snapshot. 0 is automatic: an eighth of "
                   "storage.cache_bytes, from 4 to 128 MiB."});
   rows.push_back(
       {"raft.max_catch_up_bytes", "raft.max_catch_up_bytes", "", kAtStart,
@@ -259,7 +266,8 @@ void add_storage(Rows& rows) {
       {"storage.cache_bytes", "storage.cache_bytes", "", kAtStart,
        bytes(FIELD(storage.cache_bytes), 0, 10 * kTiB),
        "The node's memory budget for data, the log and events. The data on disk may be far larger. "
-       "0 means (memory - 1 GiB) / 2, but at least 256 MiB, or half of the memory if there is less "
+       "0 is automatic: (memory - 1 GiB) / 2, but at least 256 MiB, or half of the memory if there "
+       "is less "
        "than 512 MiB. The memory is what the machine, its container and ulimit allow."});
   rows.push_back({"storage.max_key_bytes", "storage.max_key_bytes", "", kAtStart,
                   bytes(FIELD(storage.max_key_bytes), 1, kMiB), "Maximum size of a key."});
@@ -444,6 +452,7 @@ Rows make_rows() {
   add_services(rows);
   add_consul(rows);
   add_etcd(rows);
+  add_node(rows);
   add_consensus(rows);
   add_log_memory(rows);
   add_reads(rows);

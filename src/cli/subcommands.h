@@ -18,6 +18,7 @@ int reported_exit_status(const Status& status);
 // They return the exit status.
 int run_register(const Arguments& arguments);
 int run_watch(const Arguments& arguments);
+int run_status(const Arguments& arguments);
 int run_log(const Arguments& arguments);
 // `read` comes from the module that knows the files of nodes.
 int run_rollback(const Arguments& arguments, const ReadArchive& read);

@@ -34,6 +34,8 @@ kvorum_process_test(cluster.shared_commits SCRIPT shared_commits_test.py SECONDS
 kvorum_process_test(cluster.scenes SCRIPT scenes_test.py SECONDS 22 LOAD 2 LABELS cluster)
 kvorum_process_test(cluster.transaction_messages SCRIPT transaction_messages_test.py LABELS cluster
   IN_CI_WITH address)
+kvorum_process_test(cluster.status SCRIPT status_test.py SECONDS 15 LABELS cluster
+  IN_CI_WITH thread)
 kvorum_process_test(cluster.deleted_waiter SCRIPT deleted_waiter_test.py LABELS cluster)
 kvorum_process_test(cluster.expulsion SCRIPT expulsion_test.py SECONDS 30 LABELS cluster)
 kvorum_process_test(cluster.audit SCRIPT audit_test.py SECONDS 12 LABELS cluster

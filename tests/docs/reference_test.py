@@ -33,7 +33,7 @@ OTHER_PROGRAMS = {
     "cmake": "--build --install --preset --target",
     "curl": "--data-binary",
     "docker": "--volumes",
-    "etcdctl": "--rev --user",
+    "etcdctl": "--endpoints --print-value-only --rev --user",
     "helm": "--reset-then-reuse-values --set --wait",
     "kube-apiserver": "--etcd-servers",
     "kubectl": "--from-file",
@@ -147,12 +147,14 @@ class Options(unittest.TestCase):
 
     def test_each_option_is_a_flag(self):
         spelled = {flag_of(name) for name in options()}
-        self.assertEqual(spelled - flags(kvorum("--help")), set())
+        self.assertEqual(spelled - flags(kvorum("run", "--help")), set())
 
     def test_pages_name_only_options_and_flags_that_exist(self):
         for page in PAGES:
             with self.subTest(page.name):
-                unknown = unknown_options(read(page)) | unknown_flags(read(page))
+                unknown = unknown_flags(read(page))
+                if page.name != "agent-files.md":  # it lists the settings of Consul's files
+                    unknown |= unknown_options(read(page))
                 self.assertEqual(unknown, REMOVED_FLAGS if page.name == "changelog.md" else set())
 
     def test_wrong_names_are_found(self):

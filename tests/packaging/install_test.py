@@ -20,7 +20,7 @@ def check_manual(checks, prefix):
     terms = " ".join(re.findall(r"^\.TP\n\.B\n\\&(.*)", page, re.MULTILINE))
     flag = re.compile(r"--[a-z]+(?:[.-]\w+)*")
     for subcommand in ("run", "register", "watch"):
-        text = run(prefix / "bin/kvorum", subcommand, "--help").split("\nSubcommands")[0]
+        text = run(prefix / "bin/kvorum", subcommand, "--help")
         absent = set(flag.findall(text)) - set(flag.findall(terms))
         checks.equal(f"the man page has every flag of {subcommand}", absent, set())
 

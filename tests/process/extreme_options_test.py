@@ -15,7 +15,7 @@ def kvorum(*arguments):
 
 def extremes():
     """The error for a value that is no number shows the option's range."""
-    for flag in re.findall(r"(--[a-z]+\.[a-z.-]+) (?:NUMBER|SIZE)", kvorum("--help")):
+    for flag in re.findall(r"(--[a-z]+\.[a-z.-]+) (?:NUMBER|SIZE)", kvorum("run", "--help")):
         if not flag.endswith("port"):
             for value in re.search(r"from (\S+) to (\S+),", kvorum(flag, "x")).groups():
                 yield flag, value

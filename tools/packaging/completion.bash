@@ -7,6 +7,7 @@ _kvorum() {
   if ((COMP_CWORD > 1)) && grep -qxF -e "${COMP_WORDS[1]}" <<<"$subcommands"; then
     help=$("$program" "${COMP_WORDS[1]}" --help 2>/dev/null)
   fi
+  [[ $help != *"kvorum help run"* ]] || help+=$'\n'$("$program" run --help)
   if [[ $current == -* ]]; then
     words=$(awk '/^  -/ { print $1 }' <<<"$help")
   elif ((COMP_CWORD == 1)); then

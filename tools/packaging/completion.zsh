@@ -8,6 +8,7 @@ subcommands=($(sed -nE '/^Subcommands/,$ s/^  ([a-z][a-z-]*).*/\1/p' <<<$help))
 if ((CURRENT > 2)) && [[ -n ${(M)subcommands:#$words[2]} ]]; then
   help=$(${~words[1]} $words[2] --help 2>/dev/null)
 fi
+[[ $help != *"kvorum help run"* ]] || help+=$'\n'$(${~words[1]} run --help)
 if [[ $PREFIX == -* ]]; then
   found=($(awk '/^  -/ { print $1 }' <<<$help | tr , ' '))
 elif ((CURRENT == 2)); then

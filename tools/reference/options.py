@@ -48,7 +48,7 @@ def describe(option: Option, flag: HelpRow) -> str:
 
 
 def regions() -> dict[str, str]:
-    flags = {row.names[-1]: row for row in help_rows(output("--help"))}
+    flags = {row.names[-1]: row for row in help_rows(output("run", "--help"))}
     sections: dict[str, list[list[str]]] = {}
     for name, option in options().items():
         live = "yes" if option.config_name == name else code(option.config_name) or "no"

@@ -4,13 +4,9 @@ from markup import blocks, code, code_list, fenced, link_to, paragraph, prose, t
 from program import HelpRow, help_rows, output
 
 
-def overview() -> list[HelpRow]:
-    """The end of `kvorum --help`: the subcommands, and the flags of those without their own."""
-    return help_rows(output("--help").partition("\nSubcommands")[2])
-
-
 def subcommands() -> dict[str, HelpRow]:
-    return {row.names[0]: row for row in overview() if not row.is_flag()}
+    listed = output("--help").partition("\nSubcommands:")[2].partition("\n\n")[0]
+    return {row.names[0]: row for row in help_rows(listed)}
 
 
 def arguments_of(name: str) -> list[HelpRow]:
@@ -43,41 +39,28 @@ def connection_region() -> str:
     )
 
 
-def with_node_options(name: str, summary: HelpRow) -> str:
-    """The description of such a subcommand's flag begins with `For <subcommands>: `."""
-    rows = help_rows(output("--help").split("\n\n")[1]) if name == "run" else []
-    for row in filter(HelpRow.is_flag, overview()):
-        scope, _, text = row.description.partition(": ")
-        if name in scope.split():
-            rows.append(row._replace(description=text[0].upper() + text[1:]))
-    return blocks(
-        fenced("plaintext", f"kvorum {name} {summary.value}".rstrip() + " [OPTIONS]"),
-        paragraph(summary.description + "."),
-        argument_table(rows),
-        "It also takes the [options of a node](options.md).",
-    )
-
-
-def with_own_flags(name: str) -> str:
+def description_of(name: str) -> str:
     text = output(name, "--help")
     description, usage = text.splitlines()[:2]
     if "Everything after --" in text:
         usage += " [-- command ...]"
-    shared = "It also takes the [connection flags](options.md#connection-flags)."
     own = [row for row in arguments_of(name) if row not in connection_flags()]
+    shared = "It also takes the [connection flags](options.md#connection-flags)." * connects(name)
+    if name == "run":
+        own = help_rows(text.split("\n\n")[1])
+    if name == "run" or "kvorum help run" in text:
+        shared = "It also takes the [options of a node](options.md)."
     return blocks(
         fenced("plaintext", usage.removeprefix("Usage: ")),
         paragraph(description.removesuffix(".") + "."),
         argument_table(own),
-        shared if connects(name) else "",
+        shared,
     )
 
 
 def regions() -> dict[str, str]:
     found, index = {}, []
     for name, summary in subcommands().items():
-        has_own_help = output(name, "--help") != output("--help")
-        body = with_own_flags(name) if has_own_help else with_node_options(name, summary)
-        found[name] = blocks(f"## kvorum {name}", body)
+        found[name] = blocks(f"## kvorum {name}", description_of(name))
         index.append([link_to(f"kvorum {name}"), prose(summary.description) + "."])
     return found | {"index": table(["Subcommand", "Purpose"], index)}

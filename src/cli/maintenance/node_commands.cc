@@ -234,7 +234,7 @@ int carry_out(const NodeCommand& command, NodeCommandLine line) {
     call.kinship = server::Kinship::kDetached;
   }
   call.startup = config::start_up(static_cast<int>(arguments.size()), arguments.data(),
-                                  version_for(arguments.front()), line.more_help);
+                                  version_for(arguments.front()), line.help);
   print_start_messages(call.startup.errors);
   if (Status s = serves ? enter_dir(call.startup.config.redis.dir) : ok(); !s)
     return end_with(tl::unexpected(s.error()));
@@ -265,7 +265,7 @@ int run_force_new_cluster(NodeCommandLine line) {
 }
 
 int refuse_command_line(const std::string& why) {
-  fmt::print(stderr, "kvorum: {}\nkvorum: 'kvorum --help' lists subcommands and flags\n", why);
+  fmt::print(stderr, "kvorum: {}\nkvorum: 'kvorum --help' lists the subcommands\n", why);
   return 2;
 }
 

@@ -10,7 +10,7 @@ namespace kvorum::maintenance {
 struct NodeCommandLine {
   std::vector<const char*> arguments;  // the program's name first; without the subcommand
   std::string synopsis;                // the subcommand with its operands
-  std::string more_help;               // printed by --help after the flags
+  std::string help;                    // for --help; empty for the list of all options
 };
 
 int run_node(NodeCommandLine line);
