@@ -26,7 +26,43 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_raft_rival_clusters{cluster="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="member_down", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="member_down", instance="b"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="member_down", instance="cut off", subject="a"}', values: 1x61}
+      - {series: 'kvorum_raft_has_leader{instance="a"}', values: 1x61}
+    alert_rule_test:
+      - {alertname: KvorumMemberDown, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumMemberDown", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_problem{problem="leader_silent", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="leader_silent", instance="b"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumLeaderSilent, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumLeaderSilent", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_problem{problem="peer_port_closed", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="peer_port_closed", instance="b"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumPeerPortClosed, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumPeerPortClosed", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'kvorum_problem{problem="rival_clusters", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="rival_clusters", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumRivalClusters, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -36,7 +72,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_raft_members_with_lost_writes{cluster="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="lost_writes", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="lost_writes", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumLostWrites, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -66,7 +103,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_raft_members{kind="voter"}', values: 3x30 1x30}
+      - {series: 'kvorum_problem{problem="too_few_voters", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="too_few_voters", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumTooFewVoters, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -86,7 +124,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_raft_member_lag_entries', values: 50x30 50000x30}
+      - {series: 'kvorum_problem{problem="member_behind", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="member_behind", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumMemberLags, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -96,7 +135,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_raft_member_lag_seconds{kind="replica"}', values: 0.1x30 60x30}
+      - {series: 'kvorum_problem{problem="replica_behind", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="replica_behind", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumReplicaLags, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -106,8 +146,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_disk_free_bytes', values: 9e9x30 4e9x30}
-      - {series: 'kvorum_disk_used_bytes', values: 4e9x30 4e9x30}
+      - {series: 'kvorum_problem{problem="disk_low", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="disk_low", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumDiskLow, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -117,7 +157,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_store_damaged', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="store_damaged", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="store_damaged", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumStoreDamaged, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -138,7 +179,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_writes_refused', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="writes_refused", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="writes_refused", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumWritesRefused, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -172,8 +214,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_clients', values: 50x30 95x30}
-      - {series: 'kvorum_clients_max', values: 100x30 100x30}
+      - {series: 'kvorum_problem{problem="too_many_clients", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="too_many_clients", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: KvorumTooManyClients, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
@@ -236,19 +278,14 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'kvorum_certificate_expiry_timestamp_seconds{use="peers", instance="a"}', values: 1212000x30 1212000x30}
+      - {series: 'kvorum_problem{problem="certificate_expires", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="certificate_expires", instance="b"}', values: 0x30 1x30}
     alert_rule_test:
-      - alertname: KvorumCertificateExpires
-        eval_time: 60m
-        exp_alerts:
-          - exp_labels: {use: peers, instance: a, severity: warning}
-            exp_annotations:
-              summary: The certificate for peers on a has less than 14 days left
-              description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.
+      - {alertname: KvorumCertificateExpires, eval_time: 30m, exp_alerts: []}
     promql_expr_test:
       - expr: count(ALERTS{alertname="KvorumCertificateExpires", alertstate="firing"})
-        eval_time: 30m
-        exp_samples: []
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
 
   - interval: 1m
     input_series:

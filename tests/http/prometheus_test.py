@@ -85,11 +85,13 @@ def check_alerts(port, cluster, targets):
         found = query(port, f'ALERTS{{alertname="Kvorum{name}", alertstate="firing"}}')
         return {labels[label] for labels in found}
 
-    everyone = set(targets.values())
-    wait_until(lambda: firing("CertificateExpires") == everyone, "the certificate is reported")
+    everyone = {f"127.0.0.1:{node.port}" for node in targets}
+    wait_until(lambda: firing("CertificateExpires", "subject") >= everyone, "certificates expire")
     leader = cluster.wait_leader()
     leader.kill()
     wait_until(lambda: firing("NodeDown") == {targets[leader]}, "the dead node is reported")
+    dead = f"127.0.0.1:{leader.port}"
+    wait_until(lambda: dead in firing("MemberDown", "subject"), "the members report it too")
     cluster.follower().kill()
     wait_until(lambda: firing("NoLeader", "cluster") == {"main"}, "the lost majority is reported")
     for node in cluster.nodes:

@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. `critical` means that clients get errors now, or data are at risk.
 # docs/operations/troubleshooting.md has an entry for each alert, and docs/reference/metrics.md
-# explains the metrics.
+# explains the metrics. kvorum_problem is the list that `kvorum status` and the dashboard show.
 groups:
   - name: kvorum
     rules:
@@ -18,21 +18,47 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no leader and accepts no writes"
-          description: Start the missing nodes, or repair the network between them.
+          description: "Writes and consistent reads through it fail. Start the missing voters, or repair the network between the peer ports."
+
+      - alert: KvorumMemberDown
+        expr: >-
+          max by (cluster, subject)
+          (kvorum_problem{problem="member_down"} and on (instance) kvorum_raft_has_leader == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} does not answer"
+          description: "The cluster tolerates fewer failures. Start the node, or repair its network. If its data are lost, replace the member."
+
+      - alert: KvorumLeaderSilent
+        expr: max by (cluster, subject) (kvorum_problem{problem="leader_silent"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: The leader has not described the members in time"
+          description: "Their health is unknown. Check the load of the leader's machine, and the network."
+
+      - alert: KvorumPeerPortClosed
+        expr: max by (cluster, subject) (kvorum_problem{problem="peer_port_closed"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} lacks the secret between the members"
+          description: "Its peer port admits no other node. Give it the reply of RAFT SECRET as raft.secret."
 
       - alert: KvorumRivalClusters
-        expr: max by (cluster) (kvorum_raft_rival_clusters) > 0
+        expr: max by (cluster, subject) (kvorum_problem{problem="rival_clusters"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "Another cluster serves the data of cluster {{ $labels.cluster }} after a takeover"
-          description: Clients may write to both. Choose one, and stop the other with RAFT TAKEOVER YIELD.
+          summary: "{{ $labels.cluster }}: Another cluster serves the same data"
+          description: "Clients may write to both, and both grant the same locks. Choose one, and stop the other with RAFT TAKEOVER YIELD."
 
       - alert: KvorumLostWrites
-        expr: max by (cluster) (kvorum_raft_members_with_lost_writes) > 0
+        expr: max by (cluster, subject) (kvorum_problem{problem="lost_writes"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "A member has committed writes that cluster {{ $labels.cluster }} has lost"
-          description: A node ran on an old copy of its disk. Keep the data folder of the member that has stopped.
+          summary: "{{ $labels.cluster }}: A member has committed writes that the cluster lacks"
+          description: "Acknowledged writes are missing, because a node ran on an old copy of its disk. Keep the data folder of the member that has stopped. The log names it."
 
       - alert: KvorumNotReady
         expr: kvorum_ready == 0
@@ -40,7 +66,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} runs but is not ready"
-          description: It is loading, catching up, or cut off from the majority. Read its log.
+          description: "Its clients wait or get errors. Read its log. If it is loading or catching up, wait: a restart only delays it."
 
       - alert: KvorumNodeStuck
         expr: kvorum_unresponsive_parts > 0
@@ -51,12 +77,12 @@ groups:
           description: Look at SLOWLOG GET, the disk and the load of the machine.
 
       - alert: KvorumTooFewVoters
-        expr: max by (cluster) (kvorum_raft_members{kind="voter"}) < 3
+        expr: max by (cluster, subject) (kvorum_problem{problem="too_few_voters"}) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} would not survive the loss of a voter"
-          description: Add nodes. RAFT MEMBERS shows why a member does not vote yet.
+          summary: "{{ $labels.cluster }}: The cluster has fewer than three voters"
+          description: "The loss of one node can stop it. Add nodes until three vote. RAFT MEMBERS shows why a member does not vote yet."
 
       - alert: KvorumFrequentElections
         expr: max by (cluster) (changes(kvorum_raft_term[15m])) > 4
@@ -66,49 +92,49 @@ groups:
           description: Check the network and the disks, or raise raft.election_timeout_ms.
 
       - alert: KvorumMemberLags
-        expr: kvorum_raft_member_lag_entries > 10000
+        expr: max by (cluster, subject) (kvorum_problem{problem="member_behind"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Member {{ $labels.member }} is far behind the leader"
-          description: Check its disk and its network. RAFT MEMBERS shows its address.
+          summary: "{{ $labels.subject }} is behind the leader"
+          description: "It cannot lead, and its clients wait or read old data. Wait if it is catching up. Otherwise check its disk and its network."
 
       - alert: KvorumReplicaLags
-        expr: kvorum_raft_member_lag_seconds{kind="replica"} > 10
+        expr: max by (cluster, subject) (kvorum_problem{problem="replica_behind"}) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Replica {{ $labels.member }} is {{ $value | humanizeDuration }} behind the leader"
-          description: A takeover could lose that much. Check the replica, its disk and its link.
+          summary: "The read replica {{ $labels.subject }} is behind the leader"
+          description: "Its clients read old data, and a takeover could lose the writes that it lacks. Check the replica's disk, and the link between the sites."
 
       - alert: KvorumDiskLow
-        expr: kvorum_disk_free_bytes < kvorum_disk_used_bytes + 2^30
+        expr: max by (cluster, subject) (kvorum_problem{problem="disk_low"}) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has little room for a second copy of its data"
-          description: Snapshots and backups need that room. Enlarge the disk or delete data.
+          summary: "{{ $labels.subject }} has less free disk space than its data and 1 GiB"
+          description: "A snapshot or a backup may not fit. Enlarge the disk, or delete keys and old backups."
 
       - alert: KvorumStoreDamaged
-        expr: max_over_time(kvorum_store_damaged[10m]) == 1
+        expr: max by (cluster, subject) (max_over_time(kvorum_problem{problem="store_damaged"}[10m])) == 1
         labels: {severity: critical}
         annotations:
-          summary: "The store of {{ $labels.instance }} is damaged"
-          description: It is rebuilt if another voter is intact. Check its log and its disk.
+          summary: "The store of {{ $labels.subject }} is damaged"
+          description: "The node is rebuilt if another voter is intact. Otherwise data are at risk. Check its disk, and read its log."
 
       - alert: KvorumAuditLogIncomplete
         expr: kvorum_audit_failing == 1 or increase(kvorum_audit_dropped_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot write all of its audit log"
-          description: Check the disk of audit.file, or raise audit.queue_bytes.
+          description: "Records are dropped. Clients can still write. Check the disk and the permissions of audit.file. After a burst, raise audit.queue_bytes."
 
       - alert: KvorumWritesRefused
-        expr: kvorum_writes_refused == 1
+        expr: max by (cluster, subject) (kvorum_problem{problem="writes_refused"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes because a disk is full"
-          description: Enlarge the disk or delete data.
+          summary: "The disk of {{ $labels.subject }} is full"
+          description: "Writes through that node that add data fail with -NOSPACE. Enlarge the disk, or delete keys. Writes resume automatically."
 
       - alert: KvorumSlowDisk
         expr: histogram_quantile(0.99, rate(kvorum_fsync_duration_seconds_bucket[5m])) > 0.25
@@ -127,12 +153,12 @@ groups:
           description: Look at SLOWLOG GET, the disks and the network between the nodes.
 
       - alert: KvorumTooManyClients
-        expr: kvorum_clients / kvorum_clients_max > 0.9
+        expr: max by (cluster, subject) (kvorum_problem{problem="too_many_clients"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} will soon refuse connections"
-          description: Look for leaked connections in CLIENT LIST, or raise maxclients.
+          summary: "{{ $labels.subject }} has more than 90% of maxclients"
+          description: "It will soon refuse connections. Look for leaked connections in CLIENT LIST, or raise maxclients."
 
       - alert: KvorumWatchersDropped
         expr: increase(kvorum_watchers_dropped_total[10m]) > 0
@@ -155,7 +181,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Archive {{ $labels.archive }} of cluster {{ $labels.cluster }} lacks recent writes"
-          description: Its archiver is down, its folder is full or missing, or it has no base backup. Read the archiver's output.
+          description: "A restore would lack the recent writes. Read the archiver's output. It may be down, or its folder may be full."
 
       - alert: KvorumArchiveDamaged
         expr: >-
@@ -164,7 +190,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Files of archive {{ $labels.archive }} of cluster {{ $labels.cluster }} are missing or damaged"
-          description: The archiver's output names them, and kvorum check shows what can be restored. The alert clears after a day.
+          description: "Some points in time cannot be restored. The archiver's output names the files, and kvorum check shows what can be restored. The alert clears after a day."
 
       - alert: KvorumArchiveMissing
         expr: >-
@@ -177,11 +203,11 @@ groups:
           description: Start its archiver. If you have retired the archive, the alert clears after a day.
 
       - alert: KvorumCertificateExpires
-        expr: kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: max by (cluster, subject) (kvorum_problem{problem="certificate_expires"}) == 1
         labels: {severity: warning}
         annotations:
-          summary: "The certificate for {{ $labels.use }} on {{ $labels.instance }} has less than 14 days left"
-          description: Renew the certificate. The node needs no restart; see docs/operations/tls.md.
+          summary: "A certificate of {{ $labels.subject }} has less than 14 days left"
+          description: "Once it has expired, connections with TLS fail. Replace the certificate that its log names. The node needs no restart."
 
       - alert: KvorumDnsDropsQueries
         expr: rate(kvorum_dns_dropped_total[2m]) > 1
