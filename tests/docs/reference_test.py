@@ -39,7 +39,7 @@ OTHER_PROGRAMS = {
     "kubectl": "--from-file",
     "pkg-config": "--cflags --libs",
     "rclone": "--ignore-times --include --local-no-check-updated --size-only",
-    "redis-cli": "--functions-rdb --hotkeys --no-auth-warning --pass --rdb",
+    "redis-cli": "--bigkeys --functions-rdb --hotkeys --memkeys --no-auth-warning --pass --rdb",
     "redis-server": "--aclfile --appendonly --dir --maxmemory --rename-command",
     "systemctl": "--now",
     "useradd": "--home-dir --shell --system --user-group",

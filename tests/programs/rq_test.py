@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""RQ: workers execute jobs, keep their results, and register the failed ones."""
+"""RQ: workers execute jobs, keep their results, and register the failed ones. They run as the
+user `app` of docs/operations/production.md."""
 
 import datetime
+import re
 import sys
 
 from tests.clients import harness
@@ -58,9 +60,19 @@ def scheduled(checks, queue, worker, processes):
     checks.equal("no worker is registered", rq.Worker.count(queue=queue), 0)
 
 
+def create_app_user(server):
+    """Returns the URL that logs in as this user."""
+    page = (harness.ROOT / "docs/operations/production.md").read_text(encoding="utf-8")
+    rules = re.search(r"(?m)^user app on #\$\(hashed app\) (.*)", page)[1].split()
+    with redis.Redis(port=server.port) as admin:
+        admin.execute_command("ACL", "SETUSER", "app", "on", ">secret", *rules)
+    return programs.url(server).replace("//", "//app:secret@")
+
+
 def test(checks, server, processes):
-    queue = rq.Queue(connection=redis.Redis(port=server.port))
-    worker = ["/usr/bin/rq", "worker", "--url", programs.url(server)]
+    url = create_app_user(server)
+    queue = rq.Queue(connection=redis.Redis.from_url(url))
+    worker = ["/usr/bin/rq", "worker", "--url", url]
     burst(checks, queue, worker, processes)
     scheduled(checks, queue, worker, processes)
     queue.enqueue(rq_jobs.add, 1, 1)
