@@ -6,6 +6,51 @@ const DENIED_POLL_MS = 15000;  // Each refusal counts as an error and appears in
 
 const login = {authorization: '', changes: new EventTarget()};
 
+// A browser opens at most six connections to the node, for all of its windows together. So each
+// window tells the others when the node has answered, and only one window holds streams open.
+class Windows extends EventTarget {
+  channel = new BroadcastChannel('kvorum');
+  answeredAt = 0;
+  claim = 0;  // When this window took the right to stream, or 0 if it lacks that right.
+
+  constructor() {
+    super();
+    this.channel.onmessage = ({data: {answeredAt, claim, released}}) => {
+      if (answeredAt) this.answeredAt = answeredAt;
+      if (claim > this.claim) this.setClaim(0);
+      if (released) this.takeStreams();
+    };
+    addEventListener('focus', () => this.takeStreams());
+    addEventListener('pagehide', () => this.releaseStreams());
+    document.addEventListener('visibilitychange',
+        () => document.hidden ? this.releaseStreams() : this.takeStreams());
+  }
+
+  noteAnswer() {
+    this.answeredAt = Date.now();
+    this.channel.postMessage({answeredAt: this.answeredAt});
+  }
+
+  takeStreams() {
+    if (document.hidden) return;
+    this.setClaim(Date.now() + Math.random());  // The fraction breaks ties.
+    this.channel.postMessage({claim: this.claim});
+  }
+
+  releaseStreams() {
+    if (this.claim) this.channel.postMessage({released: true});
+    this.setClaim(0);
+  }
+
+  setClaim(claim) {
+    const lost = this.claim && !claim;
+    this.claim = claim;
+    if (lost) this.dispatchEvent(new Event('yield'));
+  }
+}
+
+const windows = new Windows();
+
 // The node answered with an error. `denied` means that another user might succeed.
 class Refusal extends Error {
   constructor(message, status) {
@@ -24,6 +69,7 @@ function noAnswer() {
 }
 
 async function request(path, {body, signal, authorization = login.authorization} = {}) {
+  const start = Date.now();
   const response = await fetch(path, {
     method: body ? 'POST' : 'GET',
     headers: {'content-type': 'application/json', ...(authorization && {authorization})},
@@ -31,7 +77,12 @@ async function request(path, {body, signal, authorization = login.authorization}
     credentials: 'omit',  // Suppresses the browser's own password prompt.
     cache: 'no-store',
     signal: signal ?? AbortSignal.timeout(REQUEST_TIMEOUT_MS),
-  }).catch(noAnswer);
+  }).catch((error) => {
+    // The request may have spent its time in the browser, waiting for a connection.
+    const alive = error.name === 'TimeoutError' && windows.answeredAt > start + POLL_MS;
+    throw alive ? new Error('The request has timed out.') : new NoAnswer();
+  });
+  windows.noteAnswer();
   if (response.ok) return response;
   if (response.status === 401) {
     if (authorization === login.authorization) askForLogin();

@@ -1,10 +1,12 @@
 // Live lists of changes. A feed resumes after a lost connection. Under heavy writes it disconnects
-// and skips ahead, which bounds the work of both the browser and the node.
+// and skips ahead, which bounds the work of both the browser and the node. In a window that may not
+// hold streams open, it makes a short visit every second, and catches up from the history.
 
 const FEED_ROWS_MAX = 100;
 const FEED_BYTES_PER_SECOND_MAX = 256 * 1024;
 const FEED_RENDER_MS = 250;
 const FEED_SILENCE_MS = 15000;  // A node that has a leader sends `sync` every five seconds.
+const FEED_VISIT_MS_MAX = 500;
 
 class Feed {
   // `onChange` is called, at a limited rate, whenever the watched keys may have changed.
@@ -13,6 +15,7 @@ class Feed {
     this.path = `api/events?db=${db}&pattern=${percentEncoded(pattern)}`;
     panel.note('');
     panel.show();
+    windows.takeStreams();
     this.run();
   }
 
@@ -37,20 +40,26 @@ class Feed {
 
   // Follows one stream to its end. Returns the error that ended it, if any.
   async connect() {
-    this.connection = new AbortController();
+    const connection = this.connection = new AbortController();
+    const {signal} = connection;
     this.restartSilenceTimer();
     try {
       const path = this.after ? `${this.path}&after=${this.after}` : this.path;
-      const response = await request(path, {signal: this.connection.signal});
+      const response = await request(path, {signal});
       this.panel.note('');
-      this.renderSoon();
-      await this.read(response.body.pipeThrough(new TextDecoderStream()).getReader());
+      if (!this.after) this.renderSoon();
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+      const yielded = new Promise((resolve) => {
+        windows.addEventListener('yield', resolve, {signal});
+        if (!windows.claim) setTimeout(resolve, FEED_VISIT_MS_MAX);
+      });
+      await Promise.race([this.read(reader), yielded]);
       return null;
     } catch (error) {
       return error instanceof Refusal ? error : new Error('The feed is interrupted. Reconnecting…');
     } finally {
       clearTimeout(this.silenceTimer);
-      this.connection.abort();
+      connection.abort();
     }
   }
 
@@ -59,10 +68,10 @@ class Feed {
     this.silenceTimer = setTimeout(() => this.connection.abort(), FEED_SILENCE_MS);
   }
 
-  // A hidden tab releases its stream, because all tabs share a few connections to the node.
   async read(reader) {
     let [partial, bytes, since] = ['', 0, Date.now()];
-    while (!document.hidden) {
+    this.synced = false;
+    while (windows.claim || !this.synced) {
       const {done, value} = await reader.read();
       if (done || this.stopped) throw new NoAnswer();
       this.restartSilenceTimer();
@@ -83,11 +92,13 @@ class Feed {
     if (error) throw new Refusal(error);
     if (event === 'lost') return this.skip('The history no longer has these changes.');
     this.after = id;
-    if (event !== 'sync') this.add({id, event, key, value});
+    this.synced = event === 'sync';
+    if (!this.synced) this.add({id, event, key, value});
   }
 
   skip(reason) {
     this.after = '';
+    if (this.rows[0]?.event === 'skipped') this.rows.shift();
     this.add({id: '', event: 'skipped', value: reason});
   }
 
