@@ -3,6 +3,8 @@
 'use strict';
 
 const CELL_BYTES_MAX = 200;
+// Tabs and line ends are text. So are joiners, unless they hide among ASCII characters.
+const INVISIBLE = /(?![\t\n\u200c\u200d]|\r\n)\p{C}|(?<![^\0-~])[\u200c\u200d]+(?![^\0-~])/gu;
 
 const $ = (selector, parent = document) => parent.querySelector(selector);
 
@@ -75,23 +77,25 @@ const hex = (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0');
 
 const percentEncoded = (bytes) => bytes.replace(/\W/g, (byte) => `%${hex(byte)}`);
 
+// Moves a cut forward by up to 3 bytes, so that it splits neither a character nor CRLF.
+const boundary = (bytes, at) => at + bytes.slice(at, at + 3).match(/^(\n|[\x80-\xbf]*)/)[0].length;
+
 // Decodes UTF-8. Binary data and invisible characters become \xNN.
 function readable(bytes, limit = CELL_BYTES_MAX) {
   const escaped = (raw) => raw.replace(/[^ -~]/g, (byte) => `\\x${hex(byte)}`);
-  const start = bytes.slice(0, limit);
-  const cut = bytes.length > limit;
+  const start = bytes.slice(0, boundary(bytes, limit));
   let text;
   try {
     text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true})
-        .decode(Uint8Array.from(start, (byte) => byte.charCodeAt(0)), {stream: cut})
-        .replace(/(?!\n)\p{C}/gu, (character) => escaped(toBytes(character)));
+        .decode(Uint8Array.from(start, (byte) => byte.charCodeAt(0)))
+        .replace(INVISIBLE, (characters) => escaped(toBytes(characters)));
   } catch {
     text = escaped(start);
   }
-  return cut ? `${text}…` : text;
+  return start.length < bytes.length ? `${text}…` : text;
 }
 
-const code = (bytes) => element('code', '', readable(String(bytes)).replaceAll('\n', '\\n'));
+const code = (bytes) => element('code', '', readable(String(bytes)));
 
 function scaled(value, step, units) {
   if (!Number.isFinite(value)) return '–';
