@@ -8,30 +8,37 @@ const SERVICES_PAUSE_MS = 2000;
 const SERVICES_TIMEOUT_MS = 120000;
 // Each refresh reads the registry, so the pause is at least this many times as long as the read.
 const SERVICES_PAUSE_FACTOR = 10;
-const HEALTH_STYLES = {passing: 'good', warning: 'warn', critical: 'bad'};
+const HEALTH_STYLES = {passing: 'good', pending: 'muted', warning: 'warn', critical: 'bad'};
 const LEFT_OUT = 'A hash or set is too large to show. Give each instance its own key.';
 
 const link = (href, content) => Object.assign(element('a', '', content), {href});
-const healthBadge = (health, text = health) =>
-  element('span', `badge ${HEALTH_STYLES[health] ?? 'muted'}`, text);
+const healthBadge = (health, prefix = '') => element('span',
+    `badge ${HEALTH_STYLES[health] ?? 'muted'}`,
+    prefix + (health === 'pending' ? 'not yet checked' : health));
+// `pending` means passing only for lack of a result.
+const shownHealth = ({health, pending}) => pending ? 'pending' : health;
 const checkOutput = (bytes) => Object.assign(code(bytes), {title: readable(bytes, Infinity)});
 
 const onNode = (node) => node ? ` on ${readable(node)}` : '';
 
 // The present reason, or else the last one.
-function failureCell({health, output, maintenance, last_failure: last}, ...notes) {
-  if (health === 'passing' && !last) return [];
-  const reason = health === 'passing' ? last.output : output;
+function failureCell(instance, ...notes) {
+  const {health, output, maintenance, failing_check: check, last_failure: last} = instance;
+  const fails = health !== 'passing';
+  if (!fails && !last) return [];
+  const reason = fails ? output : last.output;
+  if (fails && check) notes.unshift(`check ${readable(check)}`);
   if (maintenance) notes.push('in maintenance');
   if (last?.output === reason) notes.push(formatTime(new Date(last.time_ms)));
-  if (health === 'passing') notes.push('passing again');
+  if (!fails && !instance.pending) notes.push('passing again');
   return [checkOutput(reason), element('small', '', notes.join(' · '))];
 }
 
 function serviceRow(service, known) {
-  const {name, worst, passing, warning, critical} = service;
-  const counts = Object.keys(HEALTH_STYLES).filter((health) => service[health] > 0)
-      .map((health) => healthBadge(health, `${service[health]} ${health}`));
+  const {name, worst, passing, pending, warning, critical} = service;
+  const numbers = {passing: passing - pending, pending, warning, critical};
+  const counts = Object.entries(numbers).filter(([, number]) => number > 0)
+      .map(([health, number]) => healthBadge(health, `${number} `));
   if (service.left_out) counts.push(element('small', 'warn', LEFT_OUT));
   return [
     link(`#/services/${percentEncoded(name)}`, code(name)),
@@ -42,16 +49,17 @@ function serviceRow(service, known) {
   ];
 }
 
-function checkLine({name, kind, target, health, output}, known) {
-  return element('div', '', healthBadge(known ? health : 'unknown'),
-      code([name, kind.toUpperCase(), target].filter(Boolean).join(' ')),
+function checkLine(check, known) {
+  const {id, name, kind, target, output} = check;
+  return element('div', '', healthBadge(known ? shownHealth(check) : 'unknown'),
+      code([name || id, kind.toUpperCase(), target].filter(Boolean).join(' ')),
       element('small', '', known ? checkOutput(output) : ''));
 }
 
 function instanceRow(instance, known) {
   const {name, address, priority, weight, tags, meta, checks, problem, maintenance} = instance;
   const {id, node} = instance;
-  const health = maintenance ? 'maintenance' : instance.health;
+  const health = maintenance ? 'maintenance' : shownHealth(instance);
   const pairs = Object.entries(meta).map((pair) => pair.join('='));
   return [
     [
