@@ -47,11 +47,11 @@ class Feed {
       const path = this.after ? `${this.path}&after=${this.after}` : this.path;
       const response = await request(path, {signal});
       this.panel.note('');
-      if (!this.after) this.renderSoon();
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
       const yielded = new Promise((resolve) => {
-        windows.addEventListener('yield', resolve, {signal});
-        if (!windows.claim) setTimeout(resolve, FEED_VISIT_MS_MAX);
+        const leaveSoon = () => setTimeout(resolve, FEED_VISIT_MS_MAX);
+        windows.addEventListener('yield', leaveSoon, {signal});
+        if (!windows.claim) leaveSoon();
       });
       await Promise.race([this.read(reader), yielded]);
       return null;
@@ -91,6 +91,7 @@ class Feed {
   receive({id, event, key, value, error}) {
     if (error) throw new Refusal(error);
     if (event === 'lost') return this.skip('The history no longer has these changes.');
+    if (!this.after) this.renderSoon();  // From here on, no change is missed.
     this.after = id;
     this.synced = event === 'sync';
     if (!this.synced) this.add({id, event, key, value});
