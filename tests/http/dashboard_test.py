@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Drives the dashboard of a real cluster in headless Chromium. The checks are in dashboard_test.js,
-which asks this script to add, kill and restart nodes."""
+which asks this script to add, freeze, kill and restart nodes."""
 
 import argparse
 import json
@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import sys
 
-from tests.clients import harness
+from tests.clients import certificates, harness
 from tests.cluster.nodes import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -41,13 +41,25 @@ class Requests:
     def start(self, index):
         self.cluster.nodes[index].start()
 
-    def backups(self, index):
-        return len(list(self.cluster.nodes[index].folder.glob("**/backup-*Z")))
+    def freeze(self, index):
+        self.cluster.nodes[index].pause()
+
+    def thaw(self, index):
+        self.cluster.nodes[index].resume()
+
+    def elements(self):
+        return harness.sized(2000, 1_000_000)
+
+
+def https_flags(folder):
+    authority = certificates.Authority(folder, "ca")
+    return ["--http.tls", "yes", *authority.server_flags(authority.issue("node"))]
 
 
 def main(script="dashboard_test.js", *flags):
     arguments = argparse.ArgumentParser(description=__doc__)
     arguments.add_argument("--screenshots", default="", help="a folder to save screenshots in")
+    arguments.add_argument("--https", action="store_true", help="a short run over HTTPS")
     options = arguments.parse_args()
     harness.require_program("node")
     harness.require_program("chromium")
@@ -55,9 +67,12 @@ def main(script="dashboard_test.js", *flags):
     if not os.path.isdir(os.path.join(modules, "playwright-core")):
         harness.missing("playwright-core")
     with Cluster(size=0, proxied=False) as cluster:
+        if options.https:
+            flags = [*flags, *https_flags(cluster.folder)]
         requests = Requests(cluster, flags)
+        scheme = "https" if options.https else "http"
         test = subprocess.Popen(
-            ["node", HERE / script, shutil.which("chromium"), options.screenshots],
+            ["node", HERE / script, shutil.which("chromium"), options.screenshots, scheme],
             text=True,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
