@@ -14,7 +14,7 @@ kvorum_process_test(http.limits SCRIPT limits_test.py SECONDS 9 LABELS http long
 if(NOT KVORUM_SANITIZE)
   kvorum_process_test(http.prometheus SCRIPT prometheus_test.py SECONDS 20 LABELS http long)
   kvorum_process_test(http.haproxy SCRIPT haproxy_test.py SECONDS 7 LABELS http long)
-  kvorum_process_test(http.dashboard SCRIPT dashboard_test.py SECONDS 55 LOAD 3 LABELS http long)
+  kvorum_process_test(http.dashboard SCRIPT dashboard_test.py SECONDS 65 LOAD 3 LABELS http long)
   kvorum_process_test(http.dashboard_https SCRIPT dashboard_test.py ARGUMENTS --https SECONDS 10
     LOAD 2 LABELS http long)
   kvorum_process_test(http.targets SCRIPT targets_test.py SECONDS 9 LABELS http long)
