@@ -570,7 +570,8 @@ async function main() {
     '--process-per-site'];
   const browser = await chromium.launch({executablePath, args});
   // The windows of one context share their connections. Small ones take less time to draw.
-  context = await browser.newContext({viewport: {width: 200, height: 150}, ignoreHTTPSErrors: true});
+  context =
+      await browser.newContext({viewport: {width: 200, height: 150}, ignoreHTTPSErrors: true});
   context.setDefaultTimeout(WAIT_MS);
   page = await openWindow();
   await page.setViewportSize(SIZES.desktop);
