@@ -305,6 +305,7 @@ Applier::Mark Applier::mark(const command::EventBatch& events) const {
 
 void Applier::take_back(const Mark& mark, command::EventBatch& events) {
   executor_.rolled_back();
+  executor_.times().begin_at(0);  // they may be those of a later entry than the one that resumes
   if (command::AuditRecorder* audit = executor_.audit()) audit->rolled_back();
   events.cut(mark.events);
   // The first of these may have been started in an earlier transaction.

@@ -30,10 +30,12 @@ std::vector<SlowCall> slow_calls(const raft::Entry& entry, const command::Comman
     const auto* one = std::get_if<command::BatchCommand>(&item);
     if (one != nullptr && times.items[i] >= threshold)
       calls.push_back({i, one->args, times.items[i]});
+    const auto* several = std::get_if<command::BatchTransaction>(&item);
     for (; inner != times.in_transactions.end() && inner->item == i; ++inner) {
-      if (inner->elapsed < threshold) continue;
-      auto& commands = std::get<command::BatchTransaction>(item).commands;
-      calls.push_back({i, std::move(commands[inner->command]), inner->elapsed});
+      // A snapshot may have replaced the entry that was timed by another one that is half done.
+      if (several == nullptr || inner->command >= several->commands.size()) continue;
+      if (inner->elapsed >= threshold)
+        calls.push_back({i, several->commands[inner->command], inner->elapsed});
     }
   }
   return calls;

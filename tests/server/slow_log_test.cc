@@ -112,6 +112,14 @@ TEST_F(SlowWrites, NoteTheCommandsOfATransactionOneByOne) {
   EXPECT_EQ(writes[0].note.elapsed, microseconds(5));
 }
 
+TEST_F(SlowWrites, IgnoreTimesThatDoNotFitTheEntry) {
+  add({"SET", "k", "v"});
+  std::vector<Strings> commands = {{"INCR", "a"}};
+  batch_.add_transaction({}, commands);
+  times_.in_transactions = {{0, 0, milliseconds(15)}, {1, 1, milliseconds(15)}};
+  EXPECT_TRUE(slow({milliseconds(1), milliseconds(1)}, milliseconds(10)).empty());
+}
+
 TEST_F(SlowWrites, NoteNothingOfExpiry) {
   batch_.add_expire_due(10);
   EXPECT_TRUE(slow({milliseconds(15)}, milliseconds(10)).empty());
