@@ -36,9 +36,10 @@ struct Answer {
   std::string node;
   resp::Value health;
 
-  bool has_leader() const {
+  bool has_heard_leader() const {
     return std::ranges::none_of(field_of(health, "problems").elements, [](const auto& problem) {
-      return text_of(problem, "problem") == "no_leader";
+      const std::string name = text_of(problem, "problem");
+      return name == "no_leader" || name == "leader_silent";
     });
   }
 };
@@ -56,7 +57,7 @@ Result<Answer> ask_for_health(client::Remote& remote) {
       continue;
     }
     Answer next{node.text(), std::move(*reply)};
-    if (next.has_leader()) return next;
+    if (next.has_heard_leader()) return next;
     if (!answer) answer = std::move(next);
   }
   if (answer) return std::move(*answer);

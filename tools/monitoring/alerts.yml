@@ -97,7 +97,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.subject }} is behind the leader"
-          description: "It cannot lead, and its clients wait or read old data. Wait if it is catching up. Otherwise check its disk and its network."
+          description: "It cannot lead, and its clients wait or read old data. Wait if it is catching up, or if a long write runs. Otherwise check its disk and network."
 
       - alert: KvorumReplicaLags
         expr: max by (cluster, subject) (kvorum_problem{problem="replica_behind"}) == 1

@@ -41,6 +41,7 @@ MemberState state_of(const ExaminedMember& member, const Config& config) {
   // A new leader has heard from nobody yet.
   const bool may_be_empty = number("match_index") == 0 && !member.leads;
   if (may_be_empty && !member.is_reached) return MemberState::kNotAnswering;
+  if (may_be_empty && member.kind == "voter") return MemberState::kUnknown;
   const bool is_behind = may_be_empty || number("lag_ms") > kBehindMs;
   return is_behind ? MemberState::kBehind : MemberState::kUpToDate;
 }

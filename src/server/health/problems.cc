@@ -24,7 +24,7 @@ constexpr ProblemKind kProblemKinds[] = {
      "Start the node, or repair its network. If its data are lost, replace the member."},
     {"member_behind", Severity::kWarning, "{} is behind the leader.",
      "It cannot lead, and its clients wait or read old data.",
-     "Wait if it is catching up. Otherwise check its disk and its network."},
+     "Wait if it is catching up, or if a long write runs. Otherwise check its disk and network."},
     {"replica_behind", Severity::kWarning, "The read replica {} is behind the leader.",
      "Its clients read old data, and a takeover could lose the writes that it lacks.",
      "Check the replica's disk, and the link between the sites."},
