@@ -52,6 +52,10 @@ Result<Answer> ask_for_health(client::Remote& remote) {
     remote.disconnect();
     remote.set_nodes({node});
     client::Expected<resp::Value> reply = remote.call({"RAFT", "HEALTH"});
+    if (!reply && reply.error().lacks_access()) {
+      return fail("{} refuses this user; see --user and --password-file: {}", node.text(),
+                  reply.error().message);
+    }
     if (!reply) {
       errors.push_back(reply.error().message);
       continue;

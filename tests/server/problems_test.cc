@@ -39,6 +39,13 @@ TEST(Problems, OfASingleNodeAreOnlyANotice) {
   EXPECT_EQ(health_with(problems_in(healthy_voters(2))), "warning");
 }
 
+TEST(Problems, OfAClusterThatStillFormsAreWarnings) {
+  EXPECT_THAT(problem_names({.is_listed = false}), ElementsAre("not_ready"));
+  Findings founder = healthy_voters(1);
+  founder.expects_others = true;
+  EXPECT_EQ(health_with(problems_in(founder)), "warning");
+}
+
 TEST(Problems, SayHowManyMoreVotersMayFail) {
   Findings findings = healthy_voters(5);
   const auto lose = [&findings](size_t index) {

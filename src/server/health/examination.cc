@@ -59,7 +59,9 @@ void examine_archives(const NodeServices& node, Findings& findings) {
 Examination examine(const NodeServices& node, const raft::CoreStatus& status,
                     std::string_view report) {
   const std::shared_ptr<const Config> config = node.settings.snapshot();
-  Findings findings{.is_budget_used_up = node.state.space.is_used_up()};
+  Findings findings{.is_listed = false,
+                    .expects_others = !config->raft.join.empty(),
+                    .is_budget_used_up = node.state.space.is_used_up()};
   if (report.empty()) {
     // A learner starts no election, so its core may remember a leader that is long gone.
     const bool is_led =
@@ -69,6 +71,7 @@ Examination examine(const NodeServices& node, const raft::CoreStatus& status,
   Examination result;
   for (const raft::Member& member : replica::members_to_show(status)) {
     const bool is_own = member.id == status.id;
+    findings.is_listed |= is_own;
     ExaminedMember examined{.member = member,
                             .kind = replica::kind_of(status, member),
                             .leads = member.id == status.leader,

@@ -84,6 +84,7 @@ class Diagnosis {
   std::vector<Problem> run() {
     if (findings_.leader == Findings::Leader::kNone) add("no_leader");
     if (findings_.leader == Findings::Leader::kSilent) add("leader_silent");
+    if (!findings_.is_listed) add("not_ready", "This node");
     if (findings_.is_budget_used_up) {
       Problem& full = add("writes_refused");
       full.summary = "The cluster is out of disk space.";
@@ -92,7 +93,7 @@ class Diagnosis {
     for (const Findings::Member& member : findings_.members) examine(member);
     for (const std::string& name : findings_.archives_behind) add("archive_behind", name);
     for (const std::string& name : findings_.archives_damaged) add("archive_damaged", name);
-    if (findings_.members.size() == 1) {
+    if (findings_.members.size() == 1 && !findings_.expects_others) {
       Problem& alone = add("too_few_voters");
       alone.severity = Severity::kNotice;
       alone.summary = "This is a single node, without redundancy.";
@@ -140,6 +141,9 @@ class Diagnosis {
     } else if (live_voters_ < majority) {
       down.severity = Severity::kCritical;
       down.consequence = fmt::format("Writes need {} of the {} voters.", majority, voters_);
+      down.remedy =
+          "Start the node, or repair its network. Only if a majority is lost for good, use kvorum "
+          "force-new-cluster or kvorum takeover.";
     } else if (findings_.leader == Findings::Leader::kNone) {
       down.consequence = "The other voters are a majority, if they can reach each other.";
     } else if (findings_.is_budget_used_up) {

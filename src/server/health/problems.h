@@ -52,6 +52,8 @@ struct Findings {
 
   std::vector<Member> members{};
   Leader leader = Leader::kAnswers;
+  bool is_listed = true;        // this node is among the members
+  bool expects_others = false;  // its options name other members
   bool is_budget_used_up = false;
   std::vector<std::string> archives_behind{};
   std::vector<std::string> archives_damaged{};
