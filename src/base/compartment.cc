@@ -67,6 +67,9 @@ void run_contained(const std::function<void()>& work) {
 
 std::thread start_thread(std::function<void()> work, Stack stack) {
   return thread_with(stack, [compartment = own_compartment, work = std::move(work)] {
+    // jemalloc crashes if memory runs out in the first allocation of a thread.
+    char* volatile first = new char;
+    delete first;
     const Compartment::Scope scope(compartment);
     const StandardNumbers numbers;
     run_contained(work);
