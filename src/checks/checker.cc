@@ -103,7 +103,9 @@ class Checker::Shift final : private client::LiveRegistry::Consumer {
 
   void report(std::string_view action, const client::Error& error) {
     if (error.is_temporary() || error.kind == client::ErrorKind::kNodeFailed) return;
-    const bool is_denied = error.lacks_access() || error.kind == client::ErrorKind::kWrongPassword;
+    const bool is_denied = error.lacks_access() ||
+                           error.kind == client::ErrorKind::kWrongPassword ||
+                           error.message.find("ACL failure in script") != std::string::npos;
     warn(fmt::format("{} cannot {} the registry: {}", is_denied ? "services.user" : "this member",
                      action, error.message));
   }
