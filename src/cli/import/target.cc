@@ -85,8 +85,10 @@ Status Target::probe_databases() {
 Status Target::check_database(uint64_t db) {
   if (Status probed = probe_databases(); !probed) return probed;
   if (db >= command::kDatabasesMax) {
-    return fail("the source uses database {}, but kvorum has at most {}; choose another with --map",
-                db, command::kDatabasesMax);
+    return fail(
+        "the source uses database {}, but kvorum has at most {}; give it a lower number with "
+        "SWAPDB there, or with the flag --map of kvorum import",
+        db, command::kDatabasesMax);
   }
   const std::string_view needs = map().is_whole() ? "the source uses" : "the import needs";
   if (db < permitted_.size()) {
