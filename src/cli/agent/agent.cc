@@ -47,7 +47,7 @@ std::string ports_of(const AgentFiles& files) {
 
 // A log that cannot be written must not leave the machine without its agent.
 Status begin_logging(Config::Log log) {
-  const Status opened = set_up_logger(log);
+  Status opened = set_up_logger(log);
   if (!opened && log.file.empty()) return opened;
   if (!opened) {
     log.file.clear();
@@ -151,7 +151,7 @@ void Agent::take_name() {
 
 Status Agent::apply(AgentFiles files, bool is_reload) {
   if (Status valid = dns_.configure(files.dns); !valid) return valid;
-  const Status valid = register_files(files, registrations_, check_settings_, is_reload);
+  Status valid = register_files(files, registrations_, check_settings_, is_reload);
   for (const std::string& warning : files.warnings) log_warning("{}", warning);
   if (!valid) return dns_.configure(files_.dns).and_then([&] { return valid; });
   set_log_level(files.log.level);

@@ -131,7 +131,7 @@ Status Target::check_existing_data() {
 // For a database whose size is not 0.
 Status Target::check_empty(uint64_t db) {
   bool has_seen_keys = false;
-  const Status scanned = scan(db, [&](const std::vector<std::string>& keys) -> Status {
+  Status scanned = scan(db, [&](const std::vector<std::string>& keys) -> Status {
     has_seen_keys = true;
     if (Status known = db == 0 ? own_keys_.look_up(keys, 0, reader()) : ok(); !known) return known;
     for (const std::string& key : keys) {
