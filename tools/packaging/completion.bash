@@ -16,7 +16,7 @@ _kvorum() {
     words=$(awk -v flag=",$previous," 'index("," $1 ",", flag) && $2 ~ /\|/ { print $2 }' \
       <<<"$help")
   fi
-  mapfile -t COMPREPLY < <(compgen -W "${words//[,|]/ }" -- "$current")
+  mapfile -t COMPREPLY < <(compgen -W "${words//[,|]/ }" -- "$current" | awk '!seen[$0]++')
 }
 
 complete -o default -F _kvorum kvorum
