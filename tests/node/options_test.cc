@@ -324,7 +324,10 @@ void min_free(Running& node) {
   KVORUM_NEEDS(std::filesystem::space(node.harness.folder()).available < kMost,
                "a disk with less room than a node can be told to keep free");
   node.set("storage.min_free_bytes", std::to_string(kMost));
-  EXPECT_TRUE(eventually([&] { return node.client.run("SET", "k", "v").is_error(); }));
+  // A new key each time, because a write that adds nothing may go on.
+  int key = 0;
+  EXPECT_TRUE(
+      eventually([&] { return node.client.run("SET", std::to_string(++key), "v").is_error(); }));
   node.set("storage.min_free_bytes", "0");
   EXPECT_TRUE(eventually([&] { return node.client.text("SET", "new", "v") == "OK"; }));
 }
