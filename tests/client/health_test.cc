@@ -54,7 +54,7 @@ TEST(InstanceDetails, AreLimitedInSizeButNotInDepth) {
     return InstanceDetails::of(fmt::format(R"({{"own":{},"weight":7}})", nested)).weight;
   };
   EXPECT_EQ(weight_beside_nesting(8000), 7);
-  EXPECT_EQ(weight_beside_nesting(kInstanceBytesMax / 2), 1);
+  EXPECT_EQ(weight_beside_nesting(kNodeBytesMax / 2), 1);
 }
 
 TEST(Health, AnIdCannotNameAnotherKey) {

@@ -212,6 +212,11 @@ class Moving(unittest.TestCase):
                 self.assertEqual(values(target, EXISTING), values(redis, EXISTING))
                 fill(target, [100])
                 done = run_kvorum("import", source, "--repair", *nodes(target))
+                self.assertEqual(done.returncode, 1)
+                self.assertIn("database 100 has the key", done.stderr)
+                replies(target, [("SELECT", 100), ("FLUSHDB",)])
+                replies(target, [("SELECT", EXISTING[-1]), ("SET", "stray", 1)])
+                done = run_kvorum("import", source, "--repair", *nodes(target))
                 self.assertEqual(done.returncode, 0, done.stderr)
                 self.assertEqual(keyspace(target), keyspace(redis))
 

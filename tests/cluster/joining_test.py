@@ -15,7 +15,7 @@ from tests.dns import lookups
 SERVED = set(
     """auth hello ping echo quit reset readonly readwrite multi discard unwatch info role command
     command|count command|docs command|info client|id client|getname client|setname client|setinfo
-    client|consistency client|reply raft|status raft|members""".split()
+    client|consistency client|reply raft|status raft|members raft|health""".split()
 )
 RETRYABLE = "^(TRYAGAIN|CLUSTERDOWN) "
 IMPATIENT = ["--server.request-timeout-ms", "300"]

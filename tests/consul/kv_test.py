@@ -183,6 +183,25 @@ class LowLimits(OneNode):
         self.assertTrue(self.put(f"{key}?cas=0"))
 
 
+class RestrictedPort(OneNode):
+    arguments = ["--services.user", "default"]
+
+    def test_a_lapsed_session_is_useless_even_before_it_is_ended(self):
+        token = self.user(*KV_RULES, *LOCK_RULES)
+        first, second = new_session(self.agent, TTL="1h"), new_session(self.agent)
+        self.put(f"app/lock?acquire={first}")
+        self.redis.call("ACL", "SETUSER", "default", "-hset")
+        self.addCleanup(self.redis.call, "ACL", "SETUSER", "default", "+hset")
+        self.redis.call("DEL", f"consul/lease/{first}")
+        wait_until(lambda: "keeps its locks" in self.agent.server.whole_log(), "a warning")
+        self.assertEqual(self.agent.put(f"/v1/session/renew/{first}").status, 404)
+        again = self.agent.put(f"/v1/kv/app/lock?acquire={first}", token=token)
+        self.assertIn(b"invalid session", again.body)
+        self.assertFalse(self.put(f"app/lock?acquire={second}", token=token))
+        self.doCleanups()
+        wait_until(lambda: self.put(f"app/lock?acquire={second}"), "the invalidation is retried")
+
+
 class Sessions(OneNode):
     def test_a_lock_has_one_holder_and_a_delay(self):
         first, second = new_session(self.agent, LockDelay="1h"), new_session(self.agent)
@@ -218,21 +237,6 @@ class Sessions(OneNode):
         self.assertEqual(self.holder("lock"), second)
         self.redis.call("DEL", f"consul/session/{second}")
         wait_until(lambda: not self.holder("lock"), "the lock of a deleted record is released")
-
-    def test_a_lapsed_session_is_useless_even_before_it_is_ended(self):
-        token = self.user(*KV_RULES, *LOCK_RULES)
-        first, second = new_session(self.agent, TTL="1h"), new_session(self.agent)
-        self.put(f"app/lock?acquire={first}")
-        self.redis.call("ACL", "SETUSER", "default", "-hset")
-        self.addCleanup(self.redis.call, "ACL", "SETUSER", "default", "+hset")
-        self.redis.call("DEL", f"consul/lease/{first}")
-        wait_until(lambda: "keeps its locks" in self.agent.server.whole_log(), "a warning")
-        self.assertEqual(self.agent.put(f"/v1/session/renew/{first}").status, 404)
-        again = self.agent.put(f"/v1/kv/app/lock?acquire={first}", token=token)
-        self.assertIn(b"invalid session", again.body)
-        self.assertFalse(self.put(f"app/lock?acquire={second}", token=token))
-        self.doCleanups()
-        wait_until(lambda: self.put(f"app/lock?acquire={second}"), "the invalidation is retried")
 
     def test_a_check_ends_a_session(self):
         for field, checks, ending in (

@@ -97,7 +97,7 @@ class Registering(Case):
     def test_refusals_say_why_and_write_nothing(self):
         for fields, words in [
             ({"Check": {"Args": ["true"], "Interval": "1s"}}, "not support checks with Args"),
-            ({"Check": {"alias_service": "db"}}, "not support checks with AliasService"),
+            ({"Check": {"alias_service": "db"}}, "not support alias checks on a member"),
             ({"Check": {"TCP": self.agent.address, "Interval": "1s"}}, "services.check_networks"),
             ({"Check": {"TTL": "soon"}}, "TTL must be a duration"),
             ({"Check": {"CheckID": "serfHealth", **PASSING}}, "reserved"),

@@ -97,7 +97,7 @@ TEST(Membership, TheReportOfALeaderIsReadBackAndItsAbsenceIsAdmitted) {
       ElementsAre(Pair("match_index", "4993"), Pair("lag", "7"), Pair("last_contact_ticks", "0"),
                   Pair("supports_level", "0"), Pair("equal_at_index", "0"),
                   Pair("why_learner", HasSubstr("4")), Pair("disk_used_bytes", "unknown"),
-                  Pair("disk_free_bytes", "unknown"), Pair("lag_ms", "0")));
+                  Pair("disk_free_bytes", "unknown"), Pair("lag_ms", "0"), Pair("symptoms", "")));
   for (const auto& [name, value] : facts_about(raft::NodeId(4), "")) EXPECT_EQ(value, "unknown");
 }
 
