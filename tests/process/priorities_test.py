@@ -25,9 +25,7 @@ class Priorities(unittest.TestCase):
             return {(each.name, each.nice) for each in threads.of(node.process.pid).values()}
 
         def lowered():
-            # Only root can go below the niceness that the test was started with.
-            now = found()
-            return all(now & {(n, NICE[n]), (n, max(NICE[n], NORMAL))} for n in background)
+            return found() >= {(name, max(NICE[name], NORMAL)) for name in background}
 
         harness.wait_until(lowered, f"{background} have lowered their priority", pause=0.05)
         others = [(name, nice) for name, nice in found() if name not in NICE and nice != NORMAL]
@@ -51,6 +49,16 @@ class Priorities(unittest.TestCase):
             self.assertEqual(cluster.differences(), [])
             for node in cluster.nodes:
                 self.check_threads(node, *POLITE)
+
+    def test_no_thread_is_ahead_of_a_process_that_yields(self):
+        with harness.Server("kvorum", []) as server:
+            command = server.command
+            server.command = lambda: ["nice", "-n", "15", *command()]
+            with server.start().client() as client:
+                client.socket.settimeout(PATIENCE_SECONDS)
+                self.assertEqual(client.call("RAFT", "BACKUP", "copy"), "OK")
+            found = {each.nice for each in threads.of(server.process.pid).values()}
+            self.assertEqual(found, {min(NORMAL + 15, 19)})
 
 
 if __name__ == "__main__":
