@@ -279,6 +279,7 @@ TEST_F(AgentFolder, RefusesRestrictionsAndMistakes) {
             {R"(acl { default_polcy = "deny" })", "acl.default_polcy is no setting"},
             {"verify_outgoin = true", "verify_outgoin is no setting"},
             {"ports { dns = 8500 }", "ports.dns gives HTTP and DNS the same port"},
+            {R"(node_id = "web-1")", "node_id must be a UUID"},
             {R"(log_level = "loud")", "log_level must be"},
             {R"(advertise_addr_ipv4 = "::2")", "advertise_addr_ipv4 has an address of the other"},
             {R"(partition = "team")", "partition separates"},

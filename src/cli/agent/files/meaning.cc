@@ -2,6 +2,8 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <optional>
 
@@ -28,6 +30,13 @@ bool is_ip_address(const std::string& text) {
   in6_addr bytes{};
   return text.find('\0') == text.npos && (inet_pton(AF_INET, text.c_str(), &bytes) == 1 ||
                                           inet_pton(AF_INET6, text.c_str(), &bytes) == 1);
+}
+
+bool is_uuid(std::string_view text) {
+  constexpr std::string_view kForm = "00000000-0000-0000-0000-000000000000";
+  return std::ranges::equal(text, kForm, [](unsigned char given, char form) {
+    return form == '-' ? given == '-' : std::isxdigit(given) != 0;
+  });
 }
 
 std::string without_brackets(const std::string& host) {
@@ -121,6 +130,9 @@ class Meaning {
   void read_node() {
     files_.node_name = without_blanks(merged_.text("node_name"));
     files_.node_id = lower_case(merged_.text("node_id"));
+    if (!files_.node_id.empty() && !is_uuid(files_.node_id)) {
+      reject("node_id", "must be a UUID: groups of 8, 4, 4, 4 and 12 hexadecimal digits");
+    }
     files_.datacenter = lower_case(merged_.text("datacenter"));
     if (files_.datacenter.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") !=
         std::string::npos) {
