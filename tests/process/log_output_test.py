@@ -83,6 +83,14 @@ class LogOutput(unittest.TestCase):
             self.server.launch()
             self.assertEqual(self.server.process.wait(harness.START_SECONDS), 1)
 
+    def test_a_start_that_fails_says_why_outside_of_the_log_file_too(self):
+        log = self.server.folder / "own.log"
+        self.server.arguments = ["--log-file", log, "--pid-file", "/dev/null/file"]
+        self.server.launch()
+        self.assertEqual(self.server.process.wait(harness.START_SECONDS), 1)
+        self.assertIn("/dev/null/file", log.read_text())
+        self.assertIn("/dev/null/file", self.server.log())
+
     def test_lines_wait_until_the_pipe_is_read_again(self):
         self.send_output_to(self.pipe)
         self.server.start().process.send_signal(signal.SIGUSR1)

@@ -77,6 +77,9 @@ int run_until_stopped(NodeCall call) {
     }
     if (!ended) {
       log_error("{}", ended.error().message);
+      if (!call.startup.config.log.file.empty()) {
+        print_start_messages(fmt::format("kvorum: {}\n", ended.error().message));
+      }
       return 1;
     }
     if ((*node)->was_removed()) return kRemovedStatus;
