@@ -97,6 +97,14 @@ class Lapses(unittest.TestCase):
         self.admin.call("ACL", "SETUSER", "app", "resetpass", ">other")
         self.assertEqual(web.ask("/kv/open", headers=APP).status, 401)
 
+    def test_a_kept_connection_learns_that_its_user_was_deleted(self):
+        web = self.web(self.http)
+        for method, body in [("GET", None), ("PUT", "v")] * 100:
+            self.admin.call("ACL", "SETUSER", "app", "on", ">word", "~*", "+@all")
+            self.assertEqual(web.ask("/kv/absent", headers=APP).status, 404)
+            self.admin.call("ACL", "DELUSER", "app")
+            self.assertEqual(web.ask("/kv/k", method, body, APP).status, 401)
+
     def test_other_changes_end_nothing(self):
         stream = self.stream("/api/events", APP)
         self.admin.call("ACL", "SETUSER", "app", ">second", "-flushall")

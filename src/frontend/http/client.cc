@@ -61,8 +61,8 @@ void Client::connect_link(net::Fd socket) {
 }
 
 void Client::on_link_lost(const client::Error& error) {
-  // The node ends a watch whose credentials have lapsed. A new login tells whether that was why.
-  const std::optional<std::string> authorization = std::exchange(watch_authorization_, {});
+  // The node ends a link whose credentials have lapsed. A new login tells whether that was why.
+  const std::optional<std::string> authorization = std::exchange(authorization_to_recheck_, {});
   if (authorization && !streaming_ && error.kind == client::ErrorKind::kNodeFailed) {
     cancel_timeout();
     return log_in(*authorization, [this, message = error.message] { refuse(502, message); });
@@ -74,7 +74,7 @@ void Client::on_link_lost(const client::Error& error) {
 }
 
 const Route* Client::choose_route(const net::HttpRequest& request) {
-  watch_authorization_.reset();
+  authorization_to_recheck_ = request.header("authorization");
   writes_ = request.method == "PUT" || request.method == "DELETE";
   // The dashboard has its own form, and a browser would add its prompt.
   challenges_ = !request.path.starts_with("/api/");
@@ -126,7 +126,7 @@ void Client::on_request(net::HttpRequest request) {
   }
   log_in(authorization, [this, route, kept = std::move(request)] {
     accepted_authorization_ = kept.header("authorization");
-    if (route->streams) watch_authorization_ = kept.header("authorization");
+    if (!route->streams) authorization_to_recheck_.reset();
     if (connection_.take_place()) return route->serve(*this, kept);
     refuse(503, "TRYAGAIN all of http.max_connections are busy; try again, or raise it");
   });

@@ -74,7 +74,8 @@ class Client final : public net::HttpHandler,
   client::LocalLink link_;
   net::Timer timer_;
   std::function<void()> on_timeout_;
-  std::optional<std::string> watch_authorization_;     // of the current request, if that is a watch
+  // Of the current request, unless its commands may have had an effect.
+  std::optional<std::string> authorization_to_recheck_;
   std::optional<std::string> accepted_authorization_;  // of an earlier request on this link
   size_t collected_bytes_ = 0;
   bool accepts_events_ = false;
