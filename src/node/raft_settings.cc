@@ -15,6 +15,9 @@ replica::RaftStageOptions stage_options(const Config& config) {
   options.tick = std::chrono::milliseconds(config.raft.tick_ms);
   options.freshness_interval = std::chrono::milliseconds(config.raft.heartbeat_interval_ms);
   options.request_timeout = std::chrono::milliseconds(config.server.request_timeout_ms);
+  // A long election timeout is the sign of a slow network. Clients wait for these answers, though.
+  options.question_timeout = std::clamp(std::chrono::milliseconds(config.raft.election_timeout_ms),
+                                        options.question_timeout, 4 * options.question_timeout);
   options.expire_batch_max = config.expiry.max_batch;
   options.value_bytes_max = config.storage.max_value_bytes;
   options.history_bytes_max = config.watch.history.max_bytes;

@@ -11,13 +11,6 @@
 
 namespace kvorum::replica {
 
-namespace {
-
-// How long to wait for the leader's answer to a question.
-constexpr std::chrono::milliseconds kQuestionTimeout{500};
-
-}  // namespace
-
 RaftStage::RaftStage(raft::Core core, const Incarnation& incarnation, RaftStageOptions options,
                      const Clock& clock, NodeState& state, ClientGateway& clients,
                      PeerGateway& peers, Waker& waker)
@@ -207,7 +200,8 @@ void RaftStage::handle(Linked& message) {
 }
 
 void RaftStage::handle(Change& message) {
-  const auto patience = is_question(message.request) ? kQuestionTimeout : options_.change_timeout;
+  const auto patience =
+      is_question(message.request) ? options_.question_timeout : options_.change_timeout;
   if (std::holds_alternative<CompareStates>(message.request)) {
     auto compare = [this, patience, message](bool intact, std::string why) {
       const AdminDone& done = message.done;

@@ -18,6 +18,8 @@ struct RaftStageOptions {
   // A forwarded batch that is not executed within this time is sent again, and so is a request for
   // a read index that has no answer.
   std::chrono::milliseconds resend{1000};
+  // How long to wait for the leader's answer to a question.
+  std::chrono::milliseconds question_timeout{500};
   // How long a change of the cluster may take.
   std::chrono::milliseconds change_timeout{60'000};
   uint64_t expire_batch_max = 1000;    // due keys removed by one entry
