@@ -68,13 +68,25 @@ Result<Answer> ask_for_health(client::Remote& remote) {
   return fail("{}", fmt::join(errors, "; "));
 }
 
+// Ids stay strings, because they exceed the integers of JavaScript.
+std::string json_value(std::string_view name, const std::string& text) {
+  constexpr std::string_view kNumbers[] = {"match_index",     "lag",
+                                           "lag_ms",          "last_contact_ticks",
+                                           "supports_level",  "equal_at_index",
+                                           "disk_used_bytes", "disk_free_bytes"};
+  if (name == "leader") return text == "yes" ? "true" : "false";
+  if (std::ranges::count(kNumbers, name) == 0) return printable_json(text);
+  const std::optional<uint64_t> number = parse_number<uint64_t>(text);
+  return number ? std::to_string(*number) : "null";
+}
+
 std::string json_list(const resp::Value& maps) {
   std::vector<std::string> objects;
   for (const resp::Value& map : maps.elements) {
     std::vector<std::string> pairs;
     for (size_t i = 0; i + 1 < map.elements.size(); i += 2) {
       pairs.push_back(printable_json(map.elements[i].text) + ":" +
-                      printable_json(map.elements[i + 1].text));
+                      json_value(map.elements[i].text, map.elements[i + 1].text));
     }
     objects.push_back(fmt::format("{{{}}}", fmt::join(pairs, ",")));
   }
@@ -146,6 +158,10 @@ int run_status(const Arguments& arguments) {
   Result<client::Remote> remote = options.make_client();
   if (!remote) return flags.refuse(remote.error().message);
   const Result<Answer> answer = ask_for_health(*remote);
+  if (!answer && json) {
+    (void)print_line(fmt::format(R"({{"health":"critical","error":{},"problems":[],"members":[]}})",
+                                 printable_json(answer.error().message)));
+  }
   const Status printed = answer.and_then([json](const Answer& found) {
     return print_line(json ? as_json(found) : for_people(found));
   });
