@@ -45,6 +45,8 @@ replica::Symptoms own_symptoms(const NodeServices& node, const Certificates& cer
             std::ranges::any_of(certificates.expiries(), expires_soon));
   found.set(Symptom::kTooManyClients,
             uint64_t{node.loops.clients().load()} * 10 > uint64_t{config->server.max_clients} * 9);
+  found.set(Symptom::kKeysUnreadable,
+            state.consul_cannot_load.load() || state.dns_cannot_load.load());
   return found;
 }
 

@@ -169,6 +169,9 @@ struct NodeState {
   // Written by these ports: they are reading their keys for the first time.
   std::atomic<bool> consul_loading{false};
   std::atomic<bool> dns_loading{false};
+  // They cannot read their keys until an operator acts.
+  std::atomic<bool> consul_cannot_load{false};
+  std::atomic<bool> dns_cannot_load{false};
   // See storage::HistoryState. Only for display: the parts of an id may be from different moments.
   std::atomic<uint64_t> history_max_bytes{0};
   std::atomic<uint64_t> history_bytes{0};

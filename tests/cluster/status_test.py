@@ -25,8 +25,8 @@ def diagnosis(nodes, *wanted):
 
     def found():
         result = status(nodes, "--json")
-        reply = json.loads(result.stdout or "null")
-        names = reply and {each["problem"] for each in reply["problems"]}
+        reply = json.loads(result.stdout)
+        names = None if "error" in reply else {each["problem"] for each in reply["problems"]}
         return (result.returncode, reply) if names == set(wanted) else None
 
     return harness.wait_until(found, f"the problems are {wanted}", WAIT_SECONDS, pause=0.1)
@@ -72,6 +72,9 @@ class ThreeMembers(unittest.TestCase):
         result = status(self.cluster.nodes)
         self.assertEqual((result.returncode, result.stdout), (2, ""))
         self.assertIn(f"127.0.0.1:{self.leader.port}", result.stderr)
+        reply = json.loads(status(self.cluster.nodes, "--json").stdout)
+        self.assertEqual(reply["health"], "critical")
+        self.assertIn(f"127.0.0.1:{self.leader.port}", reply["error"])
 
     def test_every_node_shows_the_full_disk_of_one(self):
         too_much = 2 * shutil.disk_usage(self.cluster.folder).total
@@ -92,6 +95,8 @@ class SingleNode(unittest.TestCase):
     def test_it_is_healthy_with_a_notice(self):
         code, reply = diagnosis([self.node], "too_few_voters")
         self.assertEqual((code, reply["problems"][0]["severity"]), (0, "notice"))
+        self.assertIs(reply["members"][0]["leader"], True)
+        self.assertIsInstance(reply["members"][0]["lag"], int)
 
     def test_a_user_learns_what_it_may_do_without_a_refusal(self):
         self.client.call("ACL", "SETUSER", "viewer", "on", ">word", "+raft|health", "+raft|backup")
@@ -134,6 +139,20 @@ class SingleNode(unittest.TestCase):
             if commands[0] != ("MULTI",):
                 stats = self.client.call("INFO", "commandstats").decode()
                 self.assertIn(f"cmdstat_zunionstore:calls=1,usec={longest},", stats)
+
+
+class FailedPorts(unittest.TestCase):
+    def test_a_port_that_cannot_read_its_keys_is_a_problem_until_it_can(self):
+        for port, login in (("consul", "services"), ("dns", "dns")):
+            flags = [f"--{port}.port", str(harness.free_port())]
+            flags += [f"--{login}.user", "own", f"--{login}.password", "word"]
+            with self.subTest(port), harness.running("kvorum", *flags) as node:
+                client = self.enterContext(node.client())
+                for _ in range(2):
+                    self.assertEqual(diagnosis([node], "keys_unreadable", "too_few_voters")[0], 2)
+                    client.call("ACL", "SETUSER", "own", "on", ">word", "~*", "&*", "+@all")
+                    self.assertEqual(diagnosis([node], "too_few_voters")[0], 0)
+                    client.call("ACL", "DELUSER", "own")
 
 
 class Help(unittest.TestCase):

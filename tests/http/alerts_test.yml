@@ -225,6 +225,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kvorum_problem{problem="keys_unreadable", instance="a"}', values: 0x30 1x30}
+      - {series: 'kvorum_problem{problem="keys_unreadable", instance="b"}', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: KvorumKeysUnreadable, eval_time: 30m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumKeysUnreadable", alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'kvorum_watchers_dropped_total', values: 3x30 3+1x30}
     alert_rule_test:
       - {alertname: KvorumWatchersDropped, eval_time: 30m, exp_alerts: []}

@@ -160,6 +160,14 @@ groups:
           summary: "{{ $labels.subject }} has more than 90% of maxclients"
           description: "It will soon refuse connections. Look for leaked connections in CLIENT LIST, or raise maxclients."
 
+      - alert: KvorumKeysUnreadable
+        expr: max by (cluster, subject) (kvorum_problem{problem="keys_unreadable"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "DNS or the Consul port of {{ $labels.subject }} cannot read its keys"
+          description: "That port answers with errors. Read the node's log. Usually dns.user or services.user lacks a permission."
+
       - alert: KvorumWatchersDropped
         expr: increase(kvorum_watchers_dropped_total[10m]) > 0
         labels: {severity: warning}

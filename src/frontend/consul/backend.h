@@ -77,7 +77,7 @@ class Backend {
   // How long ago this node had everything that its leader had committed.
   virtual Monotonic staleness() const = 0;
   // The keys are loaded, or cannot be until an operator acts.
-  virtual void end_loading() = 0;
+  virtual void end_loading(bool is_loaded) = 0;
   virtual void warn(std::string_view message) = 0;
 };
 

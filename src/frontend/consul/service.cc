@@ -69,7 +69,7 @@ std::vector<client::Mirror::Source> Service::sources() const {
 
 void Service::cannot_load(const client::Error& why) {
   const Config& config = context_.config;
-  context_.backend.end_loading();
+  context_.backend.end_loading(false);
   const std::string& user = config.services.user;
   context_.backend.warn(
       fmt::format("the Consul port answers 500 until {} can read the keys {}* and {}*: {}",
@@ -103,7 +103,7 @@ void Service::apply(const client::Change& change) {
 void Service::commit(bool loaded) {
   for (const auto& part : parts_) part->commit(loaded);
   if (!loaded) return wake_some();
-  context_.backend.end_loading();
+  context_.backend.end_loading(true);
   wake_all();
 }
 

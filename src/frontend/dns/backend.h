@@ -25,7 +25,7 @@ class Backend {
   // The node's revision, if it has everything that was committed before `time`.
   virtual std::optional<uint64_t> revision_after(Monotonic time) const = 0;
   // The keys are loaded, or cannot be until an operator acts.
-  virtual void end_loading() = 0;
+  virtual void end_loading(bool is_loaded) = 0;
   virtual void warn(std::string_view message) = 0;
 };
 

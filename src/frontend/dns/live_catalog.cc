@@ -168,7 +168,7 @@ void LiveCatalog::abandoned(const client::Error* why) {
                : "it can load its records";
     backend_.warn(fmt::format("DNS answers SERVFAIL until {}: {}", until, why->message));
   }
-  if (!why->is_temporary()) backend_.end_loading();
+  if (!why->is_temporary()) backend_.end_loading(false);
   last_failure_ = why->message;
 }
 
@@ -224,7 +224,7 @@ void LiveCatalog::commit(bool loaded) {
     served_ = catalog_;
     is_loaded_ = true;
     last_failure_.clear();
-    backend_.end_loading();
+    backend_.end_loading(true);
   }
   if (std::exchange(is_awaited_, false) || loaded) on_change_();
   if (on_progress_) on_progress_();

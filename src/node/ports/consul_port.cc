@@ -189,7 +189,8 @@ Monotonic ConsulPort::staleness() const {
   return node_.state.staleness(now).value_or(now);
 }
 
-void ConsulPort::end_loading() {
+void ConsulPort::end_loading(bool is_loaded) {
+  node_.state.consul_cannot_load.store(!is_loaded);
   node_.state.consul_loading.store(false);
 }
 

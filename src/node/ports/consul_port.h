@@ -51,7 +51,7 @@ class ConsulPort final : private consul::Backend {
   bool knows_leader() const override;
   bool is_cut_off() const override;
   Monotonic staleness() const override;
-  void end_loading() override;
+  void end_loading(bool is_loaded) override;
   void warn(std::string_view message) override;
 
   NodeServices& node_;

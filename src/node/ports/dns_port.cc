@@ -75,7 +75,8 @@ std::optional<uint64_t> DnsPort::revision_after(Monotonic time) const {
   return node_.state.revision.load();
 }
 
-void DnsPort::end_loading() {
+void DnsPort::end_loading(bool is_loaded) {
+  node_.state.dns_cannot_load.store(!is_loaded);
   node_.state.dns_loading.store(false);
 }
 

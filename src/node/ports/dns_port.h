@@ -39,7 +39,7 @@ class DnsPort final : private dns::Backend {
   bool fresh(Monotonic now) const override;
   uint32_t serial_offset() const override;
   std::optional<uint64_t> revision_after(Monotonic time) const override;
-  void end_loading() override;
+  void end_loading(bool is_loaded) override;
   void warn(std::string_view message) override;
 
   NodeServices& node_;

@@ -21,12 +21,13 @@ enum class Symptom : uint8_t {
   kAuditFailing,
   kCertificateExpires,
   kTooManyClients,
+  kKeysUnreadable,
 };
 
-inline constexpr std::array<std::string_view, 10> kSymptomNames{
-    "not_ready",           "writes_refused",  "disk_low",         "store_damaged",
-    "lost_writes",         "rival_clusters",  "peer_port_closed", "audit_failing",
-    "certificate_expires", "too_many_clients"};
+inline constexpr std::array<std::string_view, 11> kSymptomNames{
+    "not_ready",           "writes_refused",   "disk_low",         "store_damaged",
+    "lost_writes",         "rival_clusters",   "peer_port_closed", "audit_failing",
+    "certificate_expires", "too_many_clients", "keys_unreadable"};
 
 struct Symptoms {
   void set(Symptom symptom, bool present) {
