@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A cluster with the real thread priorities, which busy_machine.cc disables in other tests."""
 
+import contextlib
 import os
 import unittest
 
@@ -51,7 +52,7 @@ class Priorities(unittest.TestCase):
                 self.check_threads(node, *POLITE)
 
     def test_no_thread_is_ahead_of_a_process_that_yields(self):
-        with harness.Server("kvorum", []) as server:
+        with contextlib.closing(harness.Server("kvorum")) as server:
             command = server.command
             server.command = lambda: ["nice", "-n", "15", *command()]
             with server.start().client() as client:
