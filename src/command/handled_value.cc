@@ -108,6 +108,8 @@ bool may_return(Keyspace& keys, uint64_t bytes, resp::ReplyWriter& reply, uint64
   }
   if (held_max != 0) keys.count_popped(reply_bytes);
   keys.count_returned(reply_bytes);
+  // The limit of a script's memory holds. A script whose command exceeds it is rolled back.
+  if (keys.script().is_running && keys.feature_level().has_bounded_scripts()) return true;
   reply.reserve(reply_bytes);
   // A buffer that grows in steps would need half as much again.
   constexpr uint64_t kReservedBytesMin = 8 << 20;

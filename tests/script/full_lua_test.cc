@@ -104,6 +104,19 @@ TEST_F(FullLua, OnlyMemoryLimitsAPattern) {
   EXPECT_THAT(eval("string.find('', ('.-'):rep(5e4))"), HasSubstr("scripts.max_memory_bytes"));
 }
 
+// Lua stores equal strings once, so only the command's reply is too large.
+TEST_F(FullLua, WhatAScriptPopsMustFitItsMemory) {
+  constexpr FeatureLevel kBounded = first_level_with(&FeatureLevel::has_bounded_scripts);
+  limits_.script_bytes_max = 1 << 20;
+  store_.set_feature_level(kBounded.previous());
+  for (int i = 0; i < 220; ++i) apply({{"RPUSH", "list", std::string(20'000, 'x')}});
+  const std::string pop = "return #redis.call('LPOP', 'list', n)";
+  EXPECT_EQ(reply_at(kBounded.previous(), pop, 100), ":100\r\n");
+  EXPECT_THAT(reply_at(kBounded, pop, 100), HasSubstr("scripts.max_memory_bytes"));
+  EXPECT_EQ(reply_at(kBounded, pop, 20), ":20\r\n");
+  EXPECT_EQ(reply_at(kBounded, "return redis.call('LLEN', 'list')"), ":100\r\n");
+}
+
 TEST_F(FullLua, AFunctionHasAllTheConstantsThatLuaAllows) {
   std::string source = "return #{";
   for (int i = 1; i < 262'143; ++i) source += fmt::format("'k{}',", i);
