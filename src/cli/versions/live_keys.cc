@@ -1,11 +1,11 @@
 #include "cli/versions/live_keys.h"
 
 #include <algorithm>
-#include <cctype>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/own_keys.h"
+#include "base/uuid.h"
 #include "cli/node_option.h"
 #include "cli/versions/history.h"
 #include "client/event.h"
@@ -18,7 +18,6 @@ using client::Expected;
 using Commands = std::vector<client::Request>;
 
 constexpr size_t kLiveKeysPerPage = 5000;
-constexpr std::string_view kSessionIdForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 // Longer strings and elements come as null.
 Expected<void> visit_keys(client::Remote& client, const std::string& prefix, size_t value_bytes_max,
@@ -45,16 +44,10 @@ bool prefixes_overlap(std::string_view a, std::string_view b) {
   return a.starts_with(b) || b.starts_with(a);
 }
 
-bool is_session_id(std::string_view text) {
-  return std::ranges::equal(text, kSessionIdForm, [](unsigned char c, char form) {
-    return form == '-' ? c == '-' : std::isxdigit(c) != 0;
-  });
-}
-
 // Empty if the entry is free.
 std::string holder_in(const KeyElements& entry) {
   const std::string holder = element_value(entry, "session");
-  return is_session_id(holder) ? holder : "";
+  return is_uuid(holder) ? holder : "";
 }
 
 // With its slash.
@@ -157,8 +150,8 @@ Expected<void> LiveKeys::read_sessions(client::Remote& client, const std::string
     if (const auto semaphore = semaphore_for(entry.key, holder)) semaphores.insert(*semaphore);
   };
   // The whole folder, because the prefix may cover a semaphore without its contenders.
-  Expected<void> read = visit_keys(client, std::max(*consul_prefix_, key_folder(prefix)),
-                                   kSessionIdForm.size(), take);
+  Expected<void> read =
+      visit_keys(client, std::max(*consul_prefix_, key_folder(prefix)), kUuidForm.size(), take);
   for (const std::string& key : semaphores) {
     if (existing_.contains(key)) live_.insert(key);
   }
@@ -219,7 +212,7 @@ bool LiveKeys::is_registered(const std::string& key, const KeyElement& element) 
 bool LiveKeys::is_transient(const std::string& key, const KeyElement& element) const {
   if (!element.expires) return false;
   const bool is_delay = name_in("delay/", key) && element.holder == KeyElement::Holder::kString &&
-                        is_session_id(element.value);
+                        is_uuid(element.value);
   return is_delay || is_registered(key, element);
 }
 
@@ -236,7 +229,7 @@ std::optional<std::string> LiveKeys::name_in(std::string_view folder,
 
 bool LiveKeys::is_of_session(const std::string& key) const {
   const auto is_in = [&](std::string_view folder) {
-    return is_session_id(name_in(folder, key).value_or(""));
+    return is_uuid(name_in(folder, key).value_or(""));
   };
   return is_in("session/") || is_in("lease/") || is_in("held/");
 }
@@ -274,7 +267,7 @@ Expected<std::set<std::string>> LiveKeys::spare(client::Remote& client, LostSess
   for (const auto& [key, commands] : changes) {
     wanted.insert(key);
     const std::string id = name_in("session/", key).value_or("");
-    if (is_session_id(id) && !existing_.contains(key) && !commands.empty())
+    if (is_uuid(id) && !existing_.contains(key) && !commands.empty())
       records[id] = written_text(commands);
   }
   if (!records.empty()) {

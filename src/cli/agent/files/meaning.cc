@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <optional>
 
@@ -11,6 +10,7 @@
 #include "base/letter_case.h"
 #include "base/split.h"
 #include "base/time_text.h"
+#include "base/uuid.h"
 #include "cli/agent/files/words.h"
 #include "client/instance.h"
 
@@ -30,13 +30,6 @@ bool is_ip_address(const std::string& text) {
   in6_addr bytes{};
   return text.find('\0') == text.npos && (inet_pton(AF_INET, text.c_str(), &bytes) == 1 ||
                                           inet_pton(AF_INET6, text.c_str(), &bytes) == 1);
-}
-
-bool is_uuid(std::string_view text) {
-  constexpr std::string_view kForm = "00000000-0000-0000-0000-000000000000";
-  return std::ranges::equal(text, kForm, [](unsigned char given, char form) {
-    return form == '-' ? given == '-' : std::isxdigit(given) != 0;
-  });
 }
 
 std::string without_brackets(const std::string& host) {
