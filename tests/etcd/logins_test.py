@@ -95,6 +95,23 @@ class Tokens(UserCase):
                 self.assert_fails(ended, renewals.receive)
                 self.assert_fails(ended, app.range, b"app/a")
 
+    def test_reads_that_meet_the_deletion_of_their_user_learn_of_it(self):
+        self.start()
+        self.redis.call("ACL", "SETUSER", "other")
+        for _ in range(20):
+            app = self.user("app", "~app/*")
+            app.range(b"app/a")
+
+            def read_on(app=app):
+                while True:
+                    app.range(b"app/a")
+
+            with concurrent.futures.ThreadPoolExecutor(4) as pool:
+                readers = [pool.submit(read_on) for _ in range(4)]
+                self.redis.call("ACL", "DELUSER", "app")
+            for reader in readers:
+                self.assert_fails(INVALID_TOKEN, reader.result)
+
     def test_other_changes_of_users_leave_streams_open(self):
         self.start()
         watch = self.watching(self.user("app", "~app/*"), b"app/a")

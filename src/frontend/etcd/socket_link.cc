@@ -1,6 +1,10 @@
 #include "frontend/etcd/socket_link.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
+
+#include "etcd/commands.h"
 
 namespace kvorum::etcd {
 
@@ -9,6 +13,14 @@ namespace {
 // What may be on its way to the node. Further queries wait.
 constexpr size_t kSentBytesMax = 16 << 20;
 constexpr size_t kBytesPerQuery = 1024;
+
+// Whether its client may be told of a refusal, although the command may have run.
+bool is_harmless(std::string_view command) {
+  constexpr std::string_view kHarmless[] = {kQuickRange, kLongRange,  kQuickReadTxn, kLongReadTxn,
+                                            kKeepAlive,  kTimeToLive, kLeases,       kMembers,
+                                            kSummary,    kMayWatch,   kSlice};
+  return std::ranges::find(kHarmless, command) != std::end(kHarmless);
+}
 
 }  // namespace
 
@@ -51,11 +63,17 @@ void SocketLink::log_in() {
 
 void SocketLink::on_login(const resp::Value& value) {
   if (value.is_error()) {
+    const client::Error refusal = client::classify(value.text);
+    for (auto& [weak, error] : lost_) {
+      const QueryHandle query = weak.lock();
+      if (query && is_harmless(query->command)) error = refusal;
+    }
     link_.close();
-    return on_link_lost(client::classify(value.text));
+    return on_link_lost(refusal);
   }
   login_ = LoginStep::kDone;
   has_logged_in_ = true;
+  if (!lost_.empty()) lost_timer_.once({});
   send_waiting();
 }
 
@@ -85,7 +103,10 @@ void SocketLink::on_reply(const resp::Value& value) {
 void SocketLink::on_link_lost(const client::Error& error) {
   for (const Sent& sent : std::exchange(sent_, {})) lost_.emplace_back(sent.query, error);
   sent_bytes_ = 0;
-  if (std::exchange(login_, LoginStep::kNeeded) == LoginStep::kSent) {
+  const LoginStep step = std::exchange(login_, LoginStep::kNeeded);
+  // The node ends the links of a deleted user. A new login tells whether that was why.
+  if (step == LoginStep::kDone && error.kind == client::ErrorKind::kNodeFailed) return log_in();
+  if (step == LoginStep::kSent) {
     for (const auto& query : std::exchange(waiting_, {})) lost_.emplace_back(query, error);
   }
   lost_timer_.once({});
