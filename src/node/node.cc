@@ -41,6 +41,7 @@
 #include "server/rdb/rdb_exporter.h"
 #include "server/settings/configured_users.h"
 #include "server/topology/topology_tracker.h"
+#include "storage/store/calling_thread.h"
 
 namespace kvorum::server {
 
@@ -166,7 +167,7 @@ Result<StoredState> Node::open_stored() {
   if (salvaged_) return *std::exchange(salvaged_, std::nullopt);
   const auto disk_full = [this, opener = std::this_thread::get_id()] {
     // Nobody would answer clients, so they should try another node.
-    if (std::this_thread::get_id() == opener && opens_storage_) listeners_.clear();
+    if (storage::calling_thread == opener && opens_storage_) listeners_.clear();
     gives_up_store() ? make_room_to_close() : disk_.wait_for_room();
     return true;
   };
@@ -200,9 +201,8 @@ Status Node::open_storage() {
   if (Status s = first_configuration(); !s) return s;
   // Usually the next checkpoint shortens the log, but that checkpoint may need the log's room.
   const bool shortens_log = gave_up_store_ || (is_full && !rebuilds());
-  if (Status s = shortens_log ? wal_->compact(store_->applied_state().applied.index) : ok(); !s) {
+  if (Status s = shortens_log ? wal_->compact(store_->applied_state().applied.index) : ok(); !s)
     return s;
-  }
   state_.checkpoint_index.store(store_->applied_state().applied.index.value());
   const storage::AppliedState state = load_redo_files(*store_, folder_, recovery);
   state_.checkpoint_unix_s.store(clock_.wall_ms() / 1000);

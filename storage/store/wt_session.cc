@@ -7,6 +7,7 @@
 #include "base/compartment.h"
 #include "base/damage.h"
 #include "base/overflow.h"
+#include "storage/store/calling_thread.h"
 
 namespace kvorum::storage {
 namespace {
@@ -14,7 +15,8 @@ namespace {
 // The threads that the engine starts in `work` inherit a name and a pace from their creator. They
 // mostly write the pages of write-backs, so they must yield to clients as those do.
 void run_as_engine(const std::function<void()>& work) {
-  const auto run = [&work] {
+  const auto run = [&work, caller = calling_thread] {
+    calling_thread = caller;
     // The caller waits, so it must be the one that halts.
     const Compartment::Scope awaited(Compartment::current(), Compartment::Owner::kHost);
     pthread_setname_np(pthread_self(), "engine");

@@ -44,7 +44,7 @@ IMPOSSIBLE = {
         lambda first, second: first.name == "evict" and second.old_level
     ),
 }
-ALWAYS = ["send-snapshot/saved/kill"]
+ALWAYS = ["send-snapshot/saved/kill", "rebuild/full-disk"]
 WORKER_BYTES = 512 << 20
 
 
