@@ -78,7 +78,7 @@ int WtEvents::on_error(WT_EVENT_HANDLER* self, WT_SESSION*, int code, const char
   // These are its codes for a wrong checksum or content. It reports them before it fails.
   const bool is_damage = code == WT_ERROR || code == WT_TRY_SALVAGE;
   if (is_damage && events->watch_.damaged) events->watch_.damaged(message);
-  if (events->opener_.load() == std::this_thread::get_id()) {
+  if (events->opener_.load() == calling_thread) {
     if (events->first_error_.empty()) events->first_error_ = message;
     return 0;
   }
@@ -111,12 +111,11 @@ Result<std::unique_ptr<WtConnection>> WtConnection::open(const std::string& fold
   const std::string configuration = options + WtFiles::engine_options();
   WT_CONNECTION* connection = nullptr;
   int code = 0;
+  opened->events_.become_opener();
   run_as_engine([&] {
     const WtFiles::Opening opening(opened->files_, frozen);
-    opened->events_.become_opener();
     code = wiredtiger_open(folder.c_str(), &opened->events_, configuration.c_str(), &connection);
   });
-  opened->events_.become_opener();
   if (code != 0) return tl::unexpected(opened->opening_failed(code, folder));
   opened->connection_ = connection;
   opened->cache_.emplace(connection);
