@@ -255,12 +255,14 @@ class Comparison:
         chance = random.Random(SEED)
         keys = [b"/pods/%05d" % number for number in range(harness.sized(2500, 30_000))]
         span = {"key": b"/pods/", "range_end": b"/pods0"}
+        stride = harness.sized(2, 10)  # etcd 3.4 takes quadratic time to report a lease's end
         with self.pair() as pair:
             lease = pair.call("LeaseGrant", TTL=3600).ID
             for first in range(0, len(keys), 125):
                 some = keys[first : first + 125]
-                pair.call("Txn", success=[m.put(key, key, lease=lease) for key in some[::2]])
-                pair.call("Txn", success=[m.put(key, key) for key in some[1::2]])
+                leased = some[::stride]
+                pair.call("Txn", success=[m.put(key, key, lease=lease) for key in leased])
+                pair.call("Txn", success=[m.put(key, key) for key in some if key not in leased])
             revisions = [pair.record.revision]
             pair.watch(0, prev_kv=True, **span)
             pair.call("LeaseTimeToLive", ID=lease, keys=True)
