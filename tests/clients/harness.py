@@ -106,9 +106,9 @@ class Push(list):
 class Client:
     """A RESP2/RESP3 client on a bare socket, which sends exactly what a test specifies."""
 
-    def __init__(self, port, host="127.0.0.1", timeout=REPLY_SECONDS, path=None):
+    def __init__(self, port, host="127.0.0.1", timeout=REPLY_SECONDS, path=None, source=None):
         if path is None:
-            self.socket = socket.create_connection((host, port), timeout)
+            self.socket = socket.create_connection((host, port), timeout, source and (source, 0))
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         else:
             self.socket = socket.socket(socket.AF_UNIX)

@@ -130,7 +130,7 @@ kvorum_process_test(cluster.password SCRIPT password_test.py SECONDS 30 LABELS c
 kvorum_process_test(cluster.settings SCRIPT settings/examples_test.py SECONDS 10 LABELS cluster)
 kvorum_process_test(cluster.settings_random SCRIPT settings/random_test.py SECONDS 15
   LABELS cluster long)
-kvorum_process_test(cluster.settings_random_long SCRIPT settings/random_test.py SECONDS 300
+kvorum_process_test(cluster.settings_random_long SCRIPT settings/random_test.py SECONDS 500
   TIMEOUT 1800 LABELS cluster release ENVIRONMENT KVORUM_STEPS=500)
 kvorum_process_test(cluster.peer_secret SCRIPT peer_secret_test.py SECONDS 10 LABELS cluster long)
 kvorum_process_test(cluster.key_choice SCRIPT key_choice_test.py SECONDS 8 LABELS cluster long)

@@ -1,5 +1,6 @@
 """A cluster whose members each have their own options and their own file of users."""
 
+import ipaddress
 import subprocess
 
 from tests.clients import harness
@@ -7,10 +8,12 @@ from tests.cluster.nodes import SMALL, WAIT_SECONDS, Cluster, pairs
 
 COMMON = [*SMALL, "--raft.secret", "between the members"]
 OBSERVER = ("observer", "sees")
+# Each connection has its own address, because a node slows down an address with failed logins.
+SOURCES = ipaddress.ip_network("127.128.0.0/9").hosts()
 
 
 def replies(node, *commands):
-    with harness.Client(node.port, timeout=WAIT_SECONDS) as client:
+    with harness.Client(node.port, timeout=WAIT_SECONDS, source=str(next(SOURCES))) as client:
         return client.pipeline(commands)
 
 
