@@ -306,7 +306,8 @@ class Checker:
                 if any(kv.lease == lease for kv in self.states[op.reply.header.revision].values()):
                     raise Wrong(f"keys have survived {op}")
             elif op.method in ("LeaseGrant", "LeaseKeepAlive") and op.reply and op.reply.TTL > 0:
-                renewals.append(op)
+                if op.method == "LeaseGrant" or not self.is_old:
+                    renewals.append(op)
             elif op.failed_with(NO_LEASE) or op.reply and op.method != "Put":
                 if op.method != "LeaseTimeToLive" or op.reply.TTL < 0:
                     ends.append((op.returned, op))
@@ -387,5 +388,6 @@ class Checker:
 
 
 def check(history, is_old=False):
-    """Raises Wrong. With `is_old`, the header of events may be ahead of them, as in etcd 3.4."""
+    """Raises Wrong. `is_old` allows etcd 3.4 its faults: the header of events may be ahead of
+    them, and a keep-alive may be lost."""
     Checker(history, is_old).check()

@@ -215,6 +215,11 @@ class Model(unittest.TestCase):
         self.add(70, "LeaseRevoke", {"ID": LEASE})
         check(self.history)
 
+    def test_only_etcd_may_lose_a_renewal(self):
+        self.add(65, "LeaseKeepAlive", {"ID": LEASE}, 6, ID=LEASE, TTL=20)
+        self.rejects("expired early")
+        check(self.history, is_old=True)
+
     def test_a_lease_that_is_forgotten(self):
         self.add(52, "Put", {"lease": LEASE}, failure=Failure(NOT_FOUND, NO_LEASE))
         self.rejects("expired early")
