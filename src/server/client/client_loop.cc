@@ -184,11 +184,11 @@ void ClientLoop::handle(replica::BatchOutcome& outcome) {
     if (target.migration != 0) return migrations_.removed(target.migration, reply);
     Session* session = sessions().find(target.slot, target.session_id);
     if (target.changes_users) {
-      users_.change_ended(target.session_id, reply.bytes);
       if (session != nullptr) users_.change_answered(*session, reply.bytes);
       if (session != nullptr && reply.timed_out) session->note_timeout();
       Reply message{{{target.slot, target.session_id}, target.request}, std::string(reply.bytes)};
-      return handle(message);
+      return users_.change_ended(target.session_id, reply.bytes,
+                                 [this, message]() mutable { handle(message); });
     }
     if (session == nullptr) return left_messages_.outcome(target, reply);
     processor_->outcome(*session, target, reply);

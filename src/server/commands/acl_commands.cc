@@ -75,9 +75,11 @@ void acl_load(ClientContext& client, Args) {
   std::vector<std::string> words;
   for (const auto& [name, user] : *users) words.push_back(user);
   ClusterSettings& settings = client.loop().part<ClusterShare>().settings();
-  client.loop().part<Users>().change(client, "REPLACE", words, [&settings, loaded = *users] {
+  const auto note = [&settings, loaded = *users](std::function<void()> answer) {
     settings.note_loaded_users(loaded);
-  });
+    settings.log_notes(std::move(answer));
+  };
+  client.loop().part<Users>().change(client, "REPLACE", words, note);
 }
 
 void acl_save(ClientContext& client, Args) {
@@ -93,9 +95,13 @@ void acl_save(ClientContext& client, Args) {
         "ERR these users cannot be written as a file: it would exceed 1 MiB, or a pattern in a "
         "selector ends with ')'");
   }
+  ClusterSettings& settings = client.loop().part<ClusterShare>().settings();
   Status saved = replace_file(path, text);
-  if (saved) saved = client.loop().part<ClusterShare>().settings().note_saved_users();
-  saved ? client.reply().ok() : client.reply().error("ERR " + saved.error().message);
+  if (saved) saved = settings.note_saved_users();
+  if (!saved) return client.reply().error("ERR " + saved.error().message);
+  settings.log_notes([responder = client.reply_later()] {
+    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
+  });
 }
 
 void write_selector_fields(const acl::Selector& selector, bool with_databases,

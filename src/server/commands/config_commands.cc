@@ -161,11 +161,15 @@ Status rewrite_options(ClientContext& client) {
 
 void config_rewrite(ClientContext& client, Args args) {
   const Status status = rewrite_options(client);
-  if (status) client.loop().part<ClusterShare>().settings().note_rewrite();
   const AuditedCommand audited(client.node(), client.session(), command::AuditRecord::Type::kOption,
                                args, {});
   status ? audited.note("changed") : audited.note_error(status.error().message);
-  write_status(status, client.reply());
+  if (!status) return write_status(status, client.reply());
+  ClusterSettings& settings = client.loop().part<ClusterShare>().settings();
+  settings.note_rewrite();
+  settings.log_notes([responder = client.reply_later()] {
+    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
+  });
 }
 
 void config_resetstat(ClientContext& client, Args) {

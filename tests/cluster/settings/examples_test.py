@@ -81,6 +81,19 @@ class Examples(unittest.TestCase):
             works = [login for login in tried if logs_in(node, *login)]
             self.assertEqual(works, [("web", "new"), ("added", "c")])
 
+    def test_an_edit_applies_after_a_crash_that_follows_a_save_or_a_load(self):
+        cluster = self.enterContext(Members(1))
+        [node] = cluster.nodes
+        users = node.folder / "users"
+        for command in ("SAVE", "LOAD") * 5:
+            if command == "SAVE":
+                call(node, ("ACL", "SETUSER", "gone", "on", ">a"))
+            else:
+                users.write_text(users.read_text() + "\nuser gone on >a")
+            self.assertEqual(call(node, ("ACL", command)), "OK")
+            cluster.launch(node)  # kills it, and removes the user from the file
+            self.assertFalse(logs_in(node, "gone", "a"), command)
+
     def test_a_load_that_has_failed_does_not_hide_the_edit(self):
         cluster = self.enterContext(Members(3, {"server.request-timeout-ms": "2000"}, {"web": "a"}))
         *others, node = cluster.nodes

@@ -42,14 +42,17 @@ command::SettingsReport ClusterSettings::make_report(storage::View& view) const 
 }
 
 // As in Redis, a dump is loaded whole before anything is evicted.
-void ClusterSettings::send_report() {
+void ClusterSettings::send_report(std::function<void()> done) {
   const replica::NodeState& state = loop_.context.node.state;
   if (is_in_flight_ || state.loading.active() || state.loading.prepares() || state.joining() ||
       state.read_only.load()) {
-    return;
+    return done();
   }
   is_in_flight_ = true;
-  send({}, nullptr, [this](const std::string& /*reply*/) { is_in_flight_ = false; });
+  send({}, nullptr, [this, then = std::move(done)](const std::string& /*reply*/) {
+    is_in_flight_ = false;
+    then();
+  });
 }
 
 void ClusterSettings::send(const command::Settings& wanted, const Session* session, Done done) {
@@ -130,7 +133,6 @@ Status ClusterSettings::note_saved_users() {
   saves_ = number;
   saved_ = given_users(*users);
   renew_report();
-  declare();
   return ok();
 }
 
@@ -143,7 +145,17 @@ void ClusterSettings::note_loaded_users(const command::acl::StoredUsers& users) 
 void ClusterSettings::note_rewrite() {
   rewritten_ = settings_of(loop_.context.config());
   renew_report();
-  declare();
+}
+
+// Posted, because the caller may be handling the outcome of a write.
+void ClusterSettings::log_notes(std::function<void()> done) {
+  loop_.context.loops.post_to<ClusterParts>(
+      loop_.context.number, [this, then = std::move(done)](ClusterParts&) {
+        const replica::NodeState& state = loop_.context.node.state;
+        if (is_declared() || state.leader_id.load() == 0 || state.refuses_writes()) return then();
+        is_in_flight_ = false;  // nothing tells of that report's outcome
+        send_report(then);
+      });
 }
 
 // Later changes must follow the new report, so it does not wait for one that is in flight.

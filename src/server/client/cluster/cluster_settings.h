@@ -62,16 +62,18 @@ class ClusterSettings {
   // For loop 0. The same for this node alone.
   void adopt(std::function<void()> done);
 
-  // These tell the cluster what the node's files have, so that it is no edit at the next start.
-  // Call them after the node has written its users, has loaded these users, or has run CONFIG
-  // REWRITE.
+  // These note what the node's files have, so that it is no edit at the next start. Call them after
+  // the node has written its users, has loaded these users, or has run CONFIG REWRITE.
   Status note_saved_users();
   void note_loaded_users(const command::acl::StoredUsers& users);
   void note_rewrite();
+  // Reply in `done`, so that no crash loses the notes of an acknowledged command. It does not wait
+  // while the node cannot write; tick() logs them later.
+  void log_notes(std::function<void()> done);
 
  private:
   command::SettingsReport make_report(storage::View& view) const;
-  void send_report();
+  void send_report(std::function<void()> done = [] {});
   void renew_report();
   void note_reported(const command::SettingsReport& report, FeatureLevel level);
   void pass_to_options();

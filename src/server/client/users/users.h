@@ -84,12 +84,14 @@ class Users {
   Status check_passwords(const command::acl::User& changed) const;
   // Whether `requirepass` is the cluster's, instead of this node's option.
   bool shares_password() const { return shares_password_; }
+  // Runs between a successful change and its reply, which it releases with `answer`.
+  using AfterChange = std::function<void(std::function<void()> answer)>;
   // Sends a command of command/acl/stored_users.h, and replies once it is applied.
   void change(ClientContext& client, std::string_view kind, const std::vector<std::string>& words,
-              std::function<void()> succeeded = {});
-  // Call this with the reply of each change, and then the next one if the session still exists.
-  void change_ended(uint64_t session_id, std::string_view reply);
+              AfterChange succeeded = {});
+  // Call these with the reply of each change, the first one only if the session still exists.
   void change_answered(Session& session, std::string_view reply);
+  void change_ended(uint64_t session_id, std::string_view reply, std::function<void()> answer);
 
  private:
   static void forget_login(Session& session);
@@ -129,7 +131,7 @@ class Users {
 
   RecentLogins logins_;
   Accounts accounts_;
-  std::map<uint64_t, std::function<void()>> after_change_;                     // by session
+  std::map<uint64_t, AfterChange> after_change_;                               // by session
   std::map<const PortPolicy*, std::shared_ptr<const Account>> port_accounts_;  // made when needed
   std::atomic<size_t> denials_queued_{0};  // on their way to loop 0
 };

@@ -45,7 +45,7 @@ Status Users::check_passwords(const acl::User& changed) const {
 }
 
 void Users::change(ClientContext& client, std::string_view kind,
-                   const std::vector<std::string>& words, std::function<void()> succeeded) {
+                   const std::vector<std::string>& words, AfterChange succeeded) {
   std::vector<std::string_view> args{"users", kind};
   args.insert(args.end(), words.begin(), words.end());
   size_t bytes = 0;
@@ -68,9 +68,10 @@ void Users::change(ClientContext& client, std::string_view kind,
               session.protocol, args);
 }
 
-void Users::change_ended(uint64_t session_id, std::string_view reply) {
+void Users::change_ended(uint64_t session_id, std::string_view reply,
+                         std::function<void()> answer) {
   const auto after = after_change_.extract(session_id);
-  if (after && !reply.starts_with('-')) after.mapped()();
+  after && !reply.starts_with('-') ? after.mapped()(std::move(answer)) : answer();
 }
 
 void Users::change_answered(Session& session, std::string_view reply) {
