@@ -16,7 +16,9 @@ def machine(name, address="192.0.2.1"):
         f"services/_nodes/{name}": record(
             consul={"agent": True, "id": name, "address": address}, checks=checks
         ),
-        f"services/web/a@{name}": record(host=address, port=80, consul={"agent": True}),
+        f"services/web/a@{name}": record(
+            host=address, port=80, consul={"agent": True}, checks=[{"id": "up", "ttl_ms": 10000}]
+        ),
     }
 
 
