@@ -273,19 +273,26 @@ class Node(Case):
         keys = [b"k%04d" % number for number in range(harness.sized(100, 1024))]
         watch = self.raw(request("/v3/watch", WATCH)).response()
         self.assertTrue(json.loads(watch.readline())["result"]["created"])
+        events = []
+
+        def read_events():
+            """Also between the long steps, because a client may read nothing only for 75 s."""
+            events.extend(e["kv"]["key"] for e in json.loads(watch.readline())["result"]["events"])
+
         for key in keys:
             self.etcd.put(key, VALUE)
+        read_events()
         before = peak_bytes(self.server)
         stalled = self.raw(request("/v3/kv/range", LIST))
         listed = self.curl("/v3/kv/range", LIST)
+        read_events()
         self.assertTrue(stalled.reply() == listed)
         self.assertLess(peak_bytes(self.server) - before, 64 * MIB)
         kvs, value = json.loads(listed[1])["kvs"], b64(VALUE)
         self.assertEqual([kv["key"] for kv in kvs], [b64(key) for key in keys])
         self.assertTrue(all(kv["value"] == value for kv in kvs))
-        events = []
         while len(events) < len(keys):
-            events += [e["kv"]["key"] for e in json.loads(watch.readline())["result"]["events"]]
+            read_events()
         self.assertEqual(events, [b64(key) for key in keys])
 
     def test_a_stop_ends_watches_and_answers_what_has_begun(self):
