@@ -47,7 +47,12 @@ kvorum_process_test(cluster.salvage SCRIPT salvage_test.py SECONDS 8 LABELS clus
   IN_CI_WITH address)
 kvorum_process_test(cluster.disk_full SCRIPT disk_full_test.py SECONDS 6 LOAD 2 LABELS cluster
   IN_CI_WITH address)
-kvorum_process_test(cluster.own_disk SCRIPT own_disk_test.py SECONDS 15 LABELS cluster long)
+set(classes)
+if(KVORUM_SANITIZE)  # shadow memory does not fit the cap of LittleMemory
+  set(classes FullDisks OtherFiles SmallVolumes)
+endif()
+kvorum_process_test(cluster.own_disk SCRIPT own_disk_test.py ARGUMENTS ${classes} SECONDS 15
+  LABELS cluster long)
 kvorum_process_test(cluster.btrfs SCRIPT btrfs_test.py SECONDS 40 LABELS cluster release)
 kvorum_process_test(cluster.eviction_policies SCRIPT eviction/policies_test.py SECONDS 12 LOAD 2
   LABELS cluster IN_CI_WITH address)
