@@ -19,6 +19,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/check.h"
 #include "base/last_words.h"
 #include "base/overflow.h"
 #include "base/queued_sink.h"
@@ -120,18 +121,18 @@ spdlog::sink_ptr open_logger_output(const Config::Log& options) {
       std::vector<spdlog::sink_ptr>{std::make_shared<SyslogSink>(options), output});
 }
 
-void explain_lack_of_memory() {
+void explain_lack_of_resources() {
   try {
     if (const std::exception_ptr error = std::current_exception()) std::rethrow_exception(error);
   } catch (const std::bad_alloc&) {
     overflow::die_if_enabled();
   } catch (const std::system_error& error) {
+    if (error.code() != std::errc::resource_unavailable_try_again) return;
     // A thread that finds no memory for its stack fails as if there were too many.
     constexpr uint64_t kExhaustedBytes = 8 << 20;
-    if (error.code() == std::errc::resource_unavailable_try_again &&
-        overflow::room_bytes() < kExhaustedBytes) {
-      overflow::die_if_enabled();
-    }
+    if (overflow::room_bytes() < kExhaustedBytes) overflow::die_if_enabled();
+    die("cannot start a thread: raise the limit on processes (ulimit -u, TasksMax= or the "
+        "container's pids limit) or on memory (ulimit -d or -v)");
   } catch (...) {
     return;
   }
@@ -141,7 +142,7 @@ void explain_lack_of_memory() {
 void bound_terminate_handler() {
   static const std::terminate_handler describe = std::get_terminate();
   std::set_terminate([] {
-    explain_lack_of_memory();
+    explain_lack_of_resources();
     begin_last_words(FatalEnd::kAbort);
     describe();
   });

@@ -71,6 +71,10 @@ class Limits(unittest.TestCase):
                 self.assertEqual(clients[0].call("EVAL", LARGE, 0), 1 << 24)
                 self.assertIn(b"store_cache_max_bytes:268435456\r", clients[0].call("INFO", "all"))
 
+    def test_a_limit_that_leaves_no_room_for_the_threads_is_named(self):
+        with contextlib.closing(Limited("-d 20000")) as server:
+            self.assertRaisesRegex(RuntimeError, "(?s)ended with 1:.*ulimit -d", server.start)
+
     def test_the_shorter_stacks_hold_the_deepest_script(self):
         with clients_of_all_loops("-d 262144") as (_, clients):
             with self.assertRaisesRegex(harness.ReplyError, "stack overflow"):
