@@ -147,15 +147,18 @@ void ClusterSettings::note_rewrite() {
   renew_report();
 }
 
-// Posted, because the caller may be handling the outcome of a write.
+// Both steps are posted, because no write may be sent while the outcome of another is handled.
 void ClusterSettings::log_notes(std::function<void()> done) {
-  loop_.context.loops.post_to<ClusterParts>(
-      loop_.context.number, [this, then = std::move(done)](ClusterParts&) {
-        const replica::NodeState& state = loop_.context.node.state;
-        if (is_declared() || state.leader_id.load() == 0 || state.refuses_writes()) return then();
-        is_in_flight_ = false;  // nothing tells of that report's outcome
-        send_report(then);
-      });
+  const auto post = [this](std::function<void()> task) {
+    loop_.context.loops.post_to<ClusterParts>(loop_.context.number,
+                                              [run = std::move(task)](ClusterParts&) { run(); });
+  };
+  post([this, post, then = std::move(done)] {
+    const replica::NodeState& state = loop_.context.node.state;
+    if (is_declared() || state.leader_id.load() == 0 || state.log_blocked.load()) return then();
+    is_in_flight_ = false;  // nothing tells of that report's outcome
+    send_report([post, then] { post(then); });
+  });
 }
 
 // Later changes must follow the new report, so it does not wait for one that is in flight.

@@ -67,8 +67,8 @@ class ClusterSettings {
   Status note_saved_users();
   void note_loaded_users(const command::acl::StoredUsers& users);
   void note_rewrite();
-  // Reply in `done`, so that no crash loses the notes of an acknowledged command. It does not wait
-  // while the node cannot write; tick() logs them later.
+  // Reply in `done`, so that a crash right after the reply does not lose the notes. If the node
+  // cannot write, the command still succeeds, because its file is in place. tick() tries again.
   void log_notes(std::function<void()> done);
 
  private:
