@@ -27,6 +27,7 @@ A rule has any of
 
 import asyncio
 import collections
+import contextlib
 import json
 import os
 import random
@@ -137,7 +138,7 @@ class Passage:
             await self.network.change(0.01 if self.rule().get("flap_ms") else None)
 
     async def read(self, reader, pieces, damage):
-        try:
+        with contextlib.suppress(OSError):
             while data := await reader.read(PIECE):
                 self.network.counts["bytes"] += len(data)
                 rule = self.rule()
@@ -147,8 +148,7 @@ class Passage:
                 if damage is not None:
                     data = damage.pass_on(data)
                 await pieces.put((time.monotonic() + wait, data))
-        finally:
-            await pieces.put((0, b""))
+        await pieces.put((0, b""))
 
     async def write(self, pieces, writer):
         while True:
@@ -165,7 +165,8 @@ class Passage:
             await writer.drain()
 
     async def run(self, sides):
-        """Passes bytes on in both directions, the dialler's first, until either side ends."""
+        """Passes bytes on in both directions, the dialler's first, until either side ends. It
+        waits for nothing after that: a connection that stayed open would swallow bytes forever."""
         tasks = []
         for (reader, writer), damage in zip(sides, (self.damage, None)):
             pieces = asyncio.Queue(PIECES_WAITING)
@@ -177,7 +178,7 @@ class Passage:
         finally:
             for task in tasks:
                 task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            asyncio.gather(*tasks, return_exceptions=True)  # collects their exceptions
 
 
 class Network:

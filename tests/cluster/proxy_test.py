@@ -90,6 +90,17 @@ class ProxyTest(unittest.TestCase):
         self.proxy.rules([])
         self.linked(1)
 
+    def test_ends_a_connection_whose_bytes_have_piled_up(self):
+        here, there = self.linked(1, "bulk")
+        here.settimeout(QUIET_SECONDS)
+        with self.assertRaises(TimeoutError):
+            while True:
+                here.send(bytes(PIECE))
+        there.close()
+        here.settimeout(10)
+        with contextlib.suppress(ConnectionResetError):
+            self.assertEqual(here.recv(1), b"")
+
     def test_delays_and_keeps_the_order(self):
         self.proxy.rules([[1, self.port, {"delay_ms": 50, "jitter_ms": 50}]])
         here, there = self.linked(1)

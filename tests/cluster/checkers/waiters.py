@@ -101,7 +101,7 @@ class Waiters(Workers):
         while waiting := self.waiting():
             self.check()
             if time.monotonic() > until:
-                names = ", ".join(map(str, waiting))
+                names = ", ".join(f"{each} (last errors: {each.refusals[-2:]})" for each in waiting)
                 raise Wrong(f"forgotten, although there is something for them: {names}")
             try:
                 self.serve(waiting)
