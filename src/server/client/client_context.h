@@ -38,6 +38,9 @@ class Responder {
     refuse_if_too_long(writer, 0);
     loop_->post_reply(request_, std::move(text));
   }
+  void ok() const {
+    reply([](resp::ReplyWriter& writer) { writer.ok(); });
+  }
   void integer(int64_t number) const {
     reply([number](resp::ReplyWriter& writer) { writer.integer(number); });
   }

@@ -99,9 +99,7 @@ void acl_save(ClientContext& client, Args) {
   Status saved = replace_file(path, text);
   if (saved) saved = settings.note_saved_users();
   if (!saved) return client.reply().error("ERR " + saved.error().message);
-  settings.log_notes([responder = client.reply_later()] {
-    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
-  });
+  settings.log_notes([responder = client.reply_later()] { responder.ok(); });
 }
 
 void write_selector_fields(const acl::Selector& selector, bool with_databases,

@@ -167,9 +167,7 @@ void config_rewrite(ClientContext& client, Args args) {
   if (!status) return write_status(status, client.reply());
   ClusterSettings& settings = client.loop().part<ClusterShare>().settings();
   settings.note_rewrite();
-  settings.log_notes([responder = client.reply_later()] {
-    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
-  });
+  settings.log_notes([responder = client.reply_later()] { responder.ok(); });
 }
 
 void config_resetstat(ClientContext& client, Args) {
@@ -181,9 +179,7 @@ void config_resetstat(ClientContext& client, Args) {
   };
   // Not bool: the elements of a vector of bool share bytes, and several loops write to them.
   client.loop().all().collect<LoopServices, char>(
-      client.loop().number(), forget, [responder](const std::vector<char>&) {
-        responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
-      });
+      client.loop().number(), forget, [responder](const std::vector<char>&) { responder.ok(); });
 }
 
 constexpr std::string_view kConfigHelp[] = {

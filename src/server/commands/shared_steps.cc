@@ -34,7 +34,7 @@ void answer_from_stats(ClientContext& client,
 std::function<void(const Status&)> answer_after_disk(ClientContext& client) {
   return [responder = client.reply_after_disk()](const Status& done) {
     if (!done) return responder.error("ERR " + done.error().message);
-    responder.reply([](resp::ReplyWriter& reply) { reply.ok(); });
+    responder.ok();
   };
 }
 

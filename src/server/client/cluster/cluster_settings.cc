@@ -149,15 +149,11 @@ void ClusterSettings::note_rewrite() {
 
 // Both steps are posted, because no write may be sent while the outcome of another is handled.
 void ClusterSettings::log_notes(std::function<void()> done) {
-  const auto post = [this](std::function<void()> task) {
-    loop_.context.loops.post_to<ClusterParts>(loop_.context.number,
-                                              [run = std::move(task)](ClusterParts&) { run(); });
-  };
-  post([this, post, then = std::move(done)] {
+  loop_.context.mailbox.post_call([this, then = std::move(done)] {
     const replica::NodeState& state = loop_.context.node.state;
     if (is_declared() || state.leader_id.load() == 0 || state.log_blocked.load()) return then();
     is_in_flight_ = false;  // nothing tells of that report's outcome
-    send_report([post, then] { post(then); });
+    send_report([this, then] { loop_.context.mailbox.post_call(then); });
   });
 }
 
