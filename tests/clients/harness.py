@@ -33,6 +33,8 @@ FULL_SIZE = os.environ.get("KVORUM_FULL_SIZE") == "1"
 PR_SET_PDEATHSIG = 1
 # For a node whose history keeps the values of all keys.
 VERSIONS = ["--watch.history.versioned-prefixes", "*"]
+# The environment of a program that opens a damaged store.
+ENGINE_MAY_LEAK = {"LSAN_OPTIONS": f"suppressions={ROOT}/tests/lsan.supp:print_suppressions=0"}
 
 
 def fail_with_thread(failure):

@@ -386,7 +386,7 @@ class Salvage(MaintenanceCase):
         table = self.data / "store/elements.wt"
         intact = table.read_bytes()
         step = len(intact) // 16 // 4096 * 4096
-        env = os.environ | {"LSAN_OPTIONS": "detect_leaks=0"}  # the engine leaks on damage
+        env = os.environ | harness.ENGINE_MAY_LEAK
         for offset in (*range(4200, len(intact), step), *range(len(intact) - 4000, 0, -4096)[:6]):
             with self.subTest(offset):
                 table.write_bytes(intact[:offset] + b"damage" + intact[offset + 6 :])

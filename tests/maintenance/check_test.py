@@ -44,6 +44,7 @@ class Check(NodeCase):
         self.crash()
         statuses = set()
         for files in range(4, 40, 3):
+            # LeakSanitizer itself needs file descriptors.
             command = ["env", "LSAN_OPTIONS=detect_leaks=0", "prlimit", f"--nofile={files}"]
             command += [harness.binary(), "check", self.data]
             ran = subprocess.run(command, capture_output=True, text=True)

@@ -30,8 +30,8 @@ class NodeCase(unittest.TestCase):
             return client.call(*command)
 
     def program(self, *command, status=0):
-        """Returns all output. The engine leaks memory when it finds damage."""
-        environment = {"LSAN_OPTIONS": "detect_leaks=0"} if status == 1 else {}
+        """Returns all output."""
+        environment = harness.ENGINE_MAY_LEAK if status == 1 else {}
         done = subprocess.run(
             [str(word) for word in command],
             stdout=subprocess.PIPE,
