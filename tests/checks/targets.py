@@ -77,10 +77,7 @@ def redirect(status, location):
 def grpc_server(statuses, key_and_chain=None):
     """Gives the address of a real gRPC server. `statuses` has the health status of each service's
     name, or a function that returns it. With None, the server has no health service."""
-    try:
-        import grpc
-    except ImportError:
-        harness.skip("python3-grpcio is not installed")
+    grpc = harness.import_grpc()
 
     def check(request, context):
         name = request[2 if len(request) < 130 else 3 :].decode()

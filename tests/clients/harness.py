@@ -58,6 +58,18 @@ def sized(usual, full):
     return full if FULL_SIZE else usual
 
 
+def import_grpc():
+    """gRPC's fork handlers would stall the start of servers. One of them waits forever for the
+    polling thread that Debian 13's build has by default."""
+    os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
+    os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
+    try:
+        import grpc
+    except ImportError:
+        skip("python3-grpcio is not installed")
+    return grpc
+
+
 def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 

@@ -2,7 +2,6 @@
 repeats nothing."""
 
 import ctypes
-import os
 import pathlib
 import queue
 import threading
@@ -10,9 +9,7 @@ import threading
 from tests.clients import harness
 from tests.etcd.messages import PATHS, class_of
 
-# gRPC reads these when it is loaded. Its fork handlers would stall the start of servers.
-os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
-import grpc  # noqa: E402
+grpc = harness.import_grpc()
 
 # gRPC shuts down with its last channel, and a race in that aborts the process. So one is leaked.
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(grpc.insecure_channel("unix:/dev/null")))
