@@ -16,9 +16,9 @@ constexpr uint8_t kEndHeadersFlag = 4;
 // POST, http, the path "/" and the authority "a", in HPACK.
 constexpr std::string_view kRawHeaders = "\x83\x86\x84\x01\x01\x61";
 
-Peer& raw(Peer& peer, std::string bytes) {
+Peer& raw(Peer& peer, std::string_view bytes) {
   peer.speaks = false;
-  peer.unsent = std::move(bytes);
+  peer.unsent = bytes;
   return peer;
 }
 

@@ -35,10 +35,10 @@ ServerOptions plain_options() {
   return options;
 }
 
-Peer& http1_peer(SteppedRig& rig, std::string bytes) {
+Peer& http1_peer(SteppedRig& rig, std::string_view bytes) {
   Peer& peer = rig.connect();
   peer.speaks = false;
-  peer.unsent = std::move(bytes);
+  peer.unsent = bytes;
   return peer;
 }
 
