@@ -41,6 +41,8 @@ def revision_of(reply):
 
 class Apisix(FailOverCase):
     def setUp(self):
+        if self.kind == "etcd":
+            servers.require_reference_gateway()
         super().setUp()
         self.address, self.headers = self.addresses[0], {}
         self.require_login(PREFIX)

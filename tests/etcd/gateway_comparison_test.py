@@ -60,6 +60,9 @@ class ThroughTheGateway(servers.TestCase):
     test_large_replies_and_events = Base.test_replies_and_events_of_several_mebibytes
     test_the_cluster_describes_itself = Base.test_the_cluster_describes_itself
 
+    def setUp(self):
+        servers.require_reference_gateway()
+
     def connect(self, node):
         return JsonClient(node.etcd_port, streams_over_grpc=isinstance(node, servers.EtcdMember))
 

@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import pathlib
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -136,6 +137,13 @@ class EtcdCluster:
             if not node.running():
                 node.start()
         wait_serving(*self.nodes)
+
+
+def require_reference_gateway():
+    """Debian 13 builds etcd with a newer JSON gateway, whose errors lack the field `error`."""
+    harness.require_program("etcd")
+    if b"etcd Version: 3.4." not in subprocess.check_output(["etcd", "--version"]):
+        harness.skip("this needs the JSON gateway of etcd 3.4, and etcd has another version")
 
 
 def cluster(kind, size=3, arguments=(), **options):
